@@ -3,106 +3,21 @@
 package keys
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/watch"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
-	"github.com/o2cb-go/o2cb/libo2cb/internal/reservation"
-	"github.com/o2cb-go/o2cb/libo2cb/stack"
 )
 
-// ErrFenced means that a disk is reserved and this node cannot get a key.
-var ErrFenced = errors.New("this node may not write to the disk")
-
-func enabled(m host.Machine) bool {
-	set, err := m.Settings()
-	return err == nil && set.StorageFencing
-}
-
-// Join registers this node's key on the disks below a device, and removes the keys of its earlier boots.
-func Join(ctx context.Context, m host.Machine, device string) error {
-	c, err := m.Cluster()
-	if err != nil {
-		return nil // the heartbeat and the mount will fail, and say why
-	}
-	for _, disk := range disksOf(m, []string{device}).disks {
-		if err := awaitWatchdogFence(ctx, m, c, disk); err != nil {
-			return err
-		}
-		// A mount must not get past a fence, even if the service has not noticed it yet.
-		g := &guard{Machine: m, disk: disk, hadKey: true}
-		o, err := g.step(ctx, situation{cluster: c, enabled: enabled(m), admitted: true,
-			refusesWrites: func() bool { return refusesWrites(m, device, c.Local().Number) }})
-		if err := cmp.Or(ctx.Err(), o.lockedOut(disk, err)); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// refusesWrites reports whether a reservation keeps this node from writing its heartbeat block on a device.
-// It writes the block back unchanged, so the heartbeat must not be running.
-func refusesWrites(m host.Machine, device string, me int) bool {
-	v, err := m.Volume(device)
-	if err != nil || v.Superblock().Stack != stack.Label || v.Superblock().LocalMount {
-		return false
-	}
-	return errors.Is(v.EditBlock(me, func([]byte) bool { return true }), unix.EBADE)
-}
-
-// lockedOut returns the error for a disk that would refuse this node's writes. failure is the step's error.
-func (o outcome) lockedOut(disk host.Disk, failure error) error {
-	harmless := failure == nil || errors.As(failure, new(*pathError))
-	switch {
-	case !o.protected(), o.hasKey() && harmless:
-		return nil
-	case o.hasKey(): // an earlier boot of this node may be paused, and can still write
-		return fmt.Errorf("%w; to switch storage fencing off, see o2cb_ctl fence --help", failure)
-	case o.fenced:
-		return fmt.Errorf("%w: another node has removed its key from %s; reboot this node", ErrFenced, disk.Name)
-	case failure == nil:
-		failure = errNoKey
-	}
-	return fmt.Errorf("%w: %s is reserved: %w", ErrFenced, disk.Name, failure)
-}
-
-// remove removes the keys that dead chooses from a disk. It fails unless they are gone, or the disk is not protected.
-func (g *guard) remove(ctx context.Context, c *cluster.Cluster, dead func([]key) []key) (outcome, error) {
-	o, err := g.step(ctx, situation{cluster: c, enabled: enabled(g.Machine), dead: dead})
-	if o.fenced {
-		return o, o.lockedOut(g.disk, err)
-	}
-	if errors.As(err, new(*pathError)) || !o.protected() && errors.Is(err, reservation.ErrUnsupported) {
-		return o, nil
-	}
-	return o, err
-}
-
-// Remove removes a node's keys from the disks that this node uses, as long as off returns true. If a disk hangs for
-// longer, the keys may belong to the node's next boot.
-func Remove(ctx context.Context, m host.Machine, c *cluster.Cluster, node int, off func() bool, tell func(string)) error {
-	for _, disk := range disksOf(m, append(UsedDevices(m, c), PendingMounts(m)...)).disks {
-		if r, err := recordOf(m, disk).load(); err == nil && !r.Reserved {
-			continue
-		}
-		_, err := (&guard{Machine: m, disk: disk, hadKey: true, tell: tell}).remove(ctx, c, func(keys []key) []key {
-			return slices.DeleteFunc(slices.Clone(keys), func(k key) bool { return k.node() != node || !off() })
-		})
-		if err != nil {
-			return fmt.Errorf("remove its key from %s: %w", disk.Name, err)
-		}
-	}
-	return nil
-}
+// This file delays a mount, or the takeover of a service, until no silent node can write to the disks. A node is silent
+// if its heartbeat stands still. A mount replays the journals of the nodes that the kernel takes for dead. If such a node
+// is only paused and still has its key, it can later overwrite the result.
 
 const (
 	// readLimit is how long AwaitFenced waits for the first reading of a region. A global heartbeat can
@@ -110,30 +25,27 @@ const (
 	readLimit = 5 * time.Second
 	// reviveTime is how long the kernel takes to see that a silent node is alive.
 	reviveTime = minBeats * liveness.Interval
-	// quietTime is longer than a healthy node ever keeps AwaitFenced waiting.
+	// quietTime is how long AwaitFenced waits without a message. A healthy node never delays it for that long.
 	quietTime = reviveTime + 2*liveness.Interval
 )
 
-// Unconnected returns the other nodes whose o2net connection receives no data. The kernel does not replay the
-// journal of a connected node.
-func Unconnected(m host.Machine, c *cluster.Cluster) []int {
-	links, _ := m.Links(c) // without them the heartbeats decide
-	return slices.DeleteFunc(host.Numbers(c), func(node int) bool {
-		idle, connected := links[node]
-		return node == c.Local().Number || connected && watch.LinkIsActive(c, idle)
-	})
-}
-
-// confirmation is the work of AwaitFenced on one disk.
-type confirmation struct {
-	guard
-	silences  *silences
-	began     time.Time
-	suspected map[key]time.Time // when the node of each key was last silent
+// Unconnected returns the other nodes whose o2net connection is missing, or receives no data. The kernel does not replay
+// the journal of a connected node.
+func Unconnected(m host.Machine, c *cluster.Cluster) (nodes []int) {
+	links, _ := m.Links(c) // after an error all nodes count as unconnected, and their heartbeats decide
+	for _, node := range host.Numbers(c) {
+		idle, hasLink := links[node]
+		connected := hasLink && watch.LinkIsActive(c, idle)
+		if node != c.Local().Number && !connected {
+			nodes = append(nodes, node)
+		}
+	}
+	return nodes
 }
 
 // AwaitFenced waits until no silent node has a key on the reserved disks below a device, or below all mounted volumes if
-// device is empty. After each round it calls say, with what it waits for and with the problem of a disk.
+// device is empty. It removes a key itself when the dead time is over. After each round it calls say, with what it waits
+// for and with the problem of a disk. Both can be empty.
 func AwaitFenced(ctx context.Context, m host.Machine, device string, say func(news, problem string)) error {
 	c, err := m.Cluster()
 	if err != nil {
@@ -146,107 +58,151 @@ func AwaitFenced(ctx context.Context, m host.Machine, device string, say func(ne
 		devices = mountedDevices(m)
 	}
 	w := watch.New(ctx, m, c)
-	var open []*confirmation
-	for _, disk := range disksOf(m, devices).disks {
-		if r, err := recordOf(m, disk).load(); err != nil || r.Key != 0 {
-			g := guard{Machine: m, disk: disk, hadKey: true, tell: func(event string) { say(event, "") }}
-			open = append(open, &confirmation{g, newSilences(w, disk), m.Now(), map[key]time.Time{}})
+
+	var pending []*diskWait
+	for _, disk := range storageOf(m, devices).disks {
+		// This node can remove no key from a disk on which it has none. An unreadable record does not prove that.
+		r, err := recordOf(m, disk).load()
+		if err == nil && r.Key == 0 {
+			continue
 		}
+		pending = append(pending, &diskWait{
+			guard:      newStrictGuard(m, disk, func(event string) { say(event, "") }),
+			tracker:    newSilenceTracker(w, disk),
+			began:      m.Now(),
+			lastSilent: map[key]time.Time{},
+		})
 	}
-	for pause := 5 * time.Millisecond; len(open) > 0; pause = min(2*pause, watch.QuickPause) {
+
+	for pause := 5 * time.Millisecond; len(pending) > 0; pause = min(2*pause, watch.QuickPause) {
 		if err := m.Sleep(ctx, pause); err != nil {
 			return err
 		}
 		var news, problem string
-		for _, f := range slices.Clone(open) {
-			waiting, err := f.round(ctx, c, device)
+		var stillPending []*diskWait
+		for _, d := range pending {
+			awaited, err := d.round(ctx, c, device)
 			switch {
 			case errors.Is(err, ErrFenced):
 				return err
 			case err != nil:
+				// A silent node may still have its key, so the disk is tried again.
 				problem = err.Error()
-			case len(waiting) == 0:
-				open = slices.DeleteFunc(open, func(other *confirmation) bool { return other == f })
-			case m.Since(f.began) >= quietTime:
-				news = fmt.Sprintf("waiting until %s writes a heartbeat, or can be fenced after the dead time of %.0f s",
-					host.Name(c, waiting[0]), c.Timing.DeadTime().Seconds())
+				stillPending = append(stillPending, d)
+			case len(awaited) > 0:
+				if m.Since(d.began) >= quietTime {
+					news = fmt.Sprintf("waiting until %s writes a heartbeat, or can be fenced after the dead time of %.0f s",
+						host.Name(c, awaited[0]), c.Timing.DeadTime().Seconds())
+				}
+				stillPending = append(stillPending, d)
 			}
 		}
+		pending = stillPending
 		say(news, problem)
 	}
 	return nil
 }
 
-// round fences the nodes whose time is over, and returns those for which the caller has to wait.
-func (f *confirmation) round(ctx context.Context, c *cluster.Cluster, device string) (waiting []int, err error) {
-	if !watch.Ask(f.silences.Watcher, f.enoughRegionsRead) {
+// diskWait is the state of [AwaitFenced] for one disk.
+type diskWait struct {
+	*guard
+	tracker    *silenceTracker
+	began      time.Time
+	lastSilent map[key]time.Time // when the node of each key was last found silent
+}
+
+// round removes the keys of the nodes whose dead time is over. It returns the nodes for which the caller still has to wait.
+func (d *diskWait) round(ctx context.Context, c *cluster.Cluster, device string) (awaited []int, err error) {
+	// Before the first reading, no node looks silent. Without this check, the wait would end at once.
+	if !watch.Ask(d.tracker.Watcher, d.enoughRegionsRead) {
 		return nil, errors.New("the heartbeats cannot be read")
 	}
+	// The slot map shows whose journals the mount can replay. That includes nodes whose heartbeat has stopped.
 	if device != "" {
-		v, err := f.Volume(device)
-		if err == nil {
-			f.silences.slotMap, _, _, err = v.Slots(-1)
+		v, err := d.Volume(device)
+		if err != nil {
+			return nil, err
 		}
+		d.tracker.slotMap, _, _, err = v.Slots(-1)
 		if err != nil {
 			return nil, err
 		}
 	}
-	unconnected := Unconnected(f.Machine, c)
-	f.silences.loadTallies(unconnected)
-	anySilent := func() bool {
-		return slices.ContainsFunc(unconnected, func(node int) bool { return f.isSilent(node, time.Time{}) })
+	unconnected := Unconnected(d.Machine, c)
+	d.tracker.loadExpiredBlocks(unconnected)
+
+	// If no node has been silent, the keys do not matter. So a disk that cannot list them delays nothing.
+	isSilent := func(node int) bool { return d.isSilent(node, time.Time{}) }
+	if len(d.lastSilent) == 0 && !slices.ContainsFunc(unconnected, isSilent) {
+		return nil, nil
 	}
-	if len(f.suspected) == 0 && !anySilent() {
-		return nil, nil // even if the disk has failed
-	}
-	o, err := f.remove(ctx, c, func(keys []key) []key { return f.silences.dead(keys, true) })
-	if err != nil || !o.protected() {
-		if err == nil && enabled(f.Machine) {
-			f.tell(f.disk.Name + " is not reserved, so no silent node is fenced there; see o2cb_ctl fence")
-		}
+
+	o, err := d.remove(ctx, c, func(keys []key) []key { return d.tracker.expiredKeys(keys, watchAlways) })
+	if err != nil {
 		return nil, err
 	}
+	if !o.protected() {
+		if storageFencingEnabled(d.Machine) {
+			d.tell(d.disk.Name + " is not reserved, so no silent node is fenced there; see o2cb_ctl fence")
+		}
+		return nil, nil
+	}
+
 	for _, k := range o.keys {
-		if !slices.Contains(unconnected, k.node()) {
+		node := k.node()
+		if !slices.Contains(unconnected, node) {
 			continue
 		}
-		if f.isSilent(k.node(), f.silences.absent[k]) && !isSpared(f.Machine, c, k.node(), f.silences.slotMap) {
-			f.suspected[k] = f.Now()
+		// A node that is spared will keep its key, so there is no fence to wait for.
+		if d.isSilent(node, d.tracker.absentAt[k]) && !isSpared(d.Machine, c, node, d.tracker.slotMap) {
+			d.lastSilent[k] = d.Now()
 		}
-		if f.Since(f.suspected[k]) < reviveTime {
-			waiting = append(waiting, k.node())
+		// The wait continues for a while after the node has written again. Without this, the kernel could still take
+		// the node for dead, and replay the journal that it is using.
+		if d.Since(d.lastSilent[k]) < reviveTime {
+			awaited = append(awaited, node)
 		}
 	}
-	return waiting, nil
+	return awaited, nil
 }
 
-// isSilent reports whether the kernel may take an unconnected node for dead. For absent, see [silences.of].
-func (f *confirmation) isSilent(node int, absent time.Time) bool {
-	return watch.Ask(f.silences.Watcher, func(v *watch.View) bool {
-		s, found := f.silences.of(v, node, absent)
-		late := !s.seen || s.beats > 1
-		// A node that writes elsewhere keeps its key, so its journal has to wait for its reset.
-		awaitsReset := s.stalled && slices.Contains(f.silences.slotMap, node)
-		return found && (late || awaitsReset)
+// isSilent reports whether the kernel may take an unconnected node for dead. For absentAt, see [silenceTracker.measure].
+func (d *diskWait) isSilent(node int, absentAt time.Time) bool {
+	return watch.Ask(d.tracker.Watcher, func(v *watch.View) bool {
+		s, recoverable := d.tracker.measure(v, node, absentAt)
+		if !recoverable {
+			return false
+		}
+		// A healthy node can miss one heartbeat of this node, but not two.
+		if !s.seenWriting || s.missed > 1 {
+			return true
+		}
+		// The node writes to another volume, so it keeps its key. If it has a journal here, the mount has to wait until
+		// the node's kernel has reset it for the stalled heartbeat.
+		return s.stalled && slices.Contains(d.tracker.slotMap, node)
 	})
 }
 
 // enoughRegionsRead reports whether enough regions have been read to know which nodes are silent on the disk.
-func (f *confirmation) enoughRegionsRead(v *watch.View) bool {
-	var read, unread, unreadHere bool
+func (d *diskWait) enoughRegionsRead(v *watch.View) bool {
+	var anyRead, anyUnread, unreadOnThisDisk bool
 	for id, r := range v.Running {
 		if !r.Ended.IsZero() {
-			read = true
+			anyRead = true
 			continue
 		}
-		unread = true
-		if slices.Contains(f.silences.volumes, id.Device) {
-			unreadHere = true
+		anyUnread = true
+		if slices.Contains(d.tracker.volumes, id.Device) {
+			unreadOnThisDisk = true
 		}
 	}
-	if !unread {
+	if !anyUnread {
 		return true
 	}
-	canSkipUnread := !unreadHere || v.Cluster.Mode() == cluster.GlobalHeartbeat
-	return f.Since(f.began) >= readLimit && read && canSkipUnread
+	if !anyRead || d.Since(d.began) < readLimit {
+		return false
+	}
+	// Each global region shows all nodes, so one is enough. A local region on this disk may be the only one that shows
+	// a silent node.
+	return v.Cluster.Mode() == cluster.GlobalHeartbeat || !unreadOnThisDisk
 }

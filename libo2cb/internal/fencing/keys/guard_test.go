@@ -12,14 +12,14 @@ import (
 // TestOtherProgram: a disk that Pacemaker's fence_scsi has reserved can be mounted, and is left alone.
 func TestOtherProgram(t *testing.T) {
 	for _, own := range []key{0, idOf("web").key(0, time.Now())} {
-		o := outcome{facts: facts{foreign: []key{0x1234}, reserved: true, otherType: true, own: own, mounted: true, inUse: true, depends: true, wanted: true}}
+		o := outcome{facts: facts{foreign: []key{0x1234}, reserved: true, otherType: true, own: own, mounted: true, inUse: true, usedOwn: true, wanted: true}}
 		if a := next(o.facts); a.verb != none {
 			t.Errorf("action %v", a)
 		}
-		if err := o.lockedOut(host.Disk{}, nil); err != nil {
+		if err := o.checkUsable(host.Disk{}, nil); err != nil {
 			t.Error(err)
 		}
-		if d := describe(o, nil, nil, false, false); d.State != Unsupported {
+		if d := describe(o, nil, nil, false, ""); d.State != Unsupported {
 			t.Errorf("state %s", d.State)
 		}
 	}

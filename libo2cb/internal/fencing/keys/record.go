@@ -11,6 +11,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"golang.org/x/sys/unix"
 
@@ -19,15 +20,19 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
 )
 
+// This file keeps one record for each disk, which says what key this node has registered there since its boot. The disk
+// alone cannot tell a node that was fenced from one that has not registered yet. Without the record, a fenced node could
+// register again, and write with locks that it has lost. The records are below /run, so a reboot ends a fence.
+
 // record is what this node has done to a disk since its boot.
 type record struct {
-	Disk     string   `json:"disk"`
-	Key      key      `json:"key"`
-	Paths    []string `json:"paths"`    // that have the key
+	Disk     string   `json:"disk"`     // the disk's name
+	Key      key      `json:"key"`      // this node's key, or 0
+	Paths    []string `json:"paths"`    // the paths on which the key is registered
 	Reserved bool     `json:"reserved"` // the disk has been reserved while this node had a key
 }
 
-// recordFile keeps a disk's record. Its lock serializes the service, mounts and commands.
+// recordFile is the path of a disk's record.
 type recordFile string
 
 const recordSuffix = ".key"
@@ -47,7 +52,7 @@ func Registered(m host.Machine) bool { return len(recordFiles(m)) > 0 }
 
 // RegisteredBelow returns the keys that this node has registered on the disks below a device. It reads no disk.
 func RegisteredBelow(m host.Machine, device string) (own []uint64) {
-	for _, disk := range disksOf(m, []string{device}).disks {
+	for _, disk := range disksBelow(m, device) {
 		if r, _ := recordOf(m, disk).load(); r.Key != 0 {
 			own = append(own, uint64(r.Key))
 		}
@@ -65,38 +70,65 @@ func Reserved(m host.Machine) (names []string) {
 	return names
 }
 
+// LockedOut returns the name of a disk below a device if all of them have lost this node's key, and refuse its writes.
+// In doubt it returns "", because the caller concludes from a name that this node has done no damage.
+func LockedOut(m host.Machine, device string) (name string) {
+	for _, disk := range disksBelow(m, device) {
+		r, _ := recordOf(m, disk).load()
+		if r.Key == 0 {
+			return ""
+		}
+		state, err := disk.Read()
+		if err != nil {
+			return ""
+		}
+		canWrite := !state.Reserved || slices.Contains(state.Keys, uint64(r.Key))
+		if canWrite {
+			return ""
+		}
+		name = disk.Name
+	}
+	return name
+}
+
+// lock waits for the lock of the record. It serializes the service, mounts and commands on one disk.
 func (f recordFile) lock(ctx context.Context) (unlock func(), err error) {
 	if _, err := smallfile.MakeDirectory(filepath.Dir(string(f))); err != nil {
 		return nil, err
 	}
 	open := func() (*os.File, error) { return lockfile.Open(string(f) + ".lock") }
-	held, err := lockfile.Take(open, func(l *os.File) error { return lockfile.Wait(ctx, l, unix.LOCK_EX) })
+	wait := func(file *os.File) error { return lockfile.Wait(ctx, file, unix.LOCK_EX) }
+	held, err := lockfile.Take(open, wait)
 	if err != nil {
 		return nil, err
 	}
 	return func() { _ = held.Close() }, nil
 }
 
-func (f recordFile) load() (r record, err error) {
+// load reads the record. A missing file is an empty record. A damaged file is an error, because it may hide a fence.
+func (f recordFile) load() (record, error) {
 	text, err := os.ReadFile(string(f))
 	if errors.Is(err, fs.ErrNotExist) {
-		return r, nil
-	}
-	if err == nil {
-		err = json.Unmarshal(text, &r)
+		return record{}, nil
 	}
 	if err != nil {
+		return record{}, fmt.Errorf("read %s: %w", f, err)
+	}
+	var r record
+	if err := json.Unmarshal(text, &r); err != nil {
 		return record{}, fmt.Errorf("read %s: %w", f, err)
 	}
 	return r, nil
 }
 
+// save replaces the record. If r has no key, it removes the file.
 func (f recordFile) save(r record) error {
 	if r.Key == 0 {
-		if err := os.Remove(string(f)); !errors.Is(err, fs.ErrNotExist) {
-			return err
+		err := os.Remove(string(f))
+		if errors.Is(err, fs.ErrNotExist) {
+			return nil
 		}
-		return nil
+		return err
 	}
 	text, err := json.Marshal(r)
 	if err != nil {

@@ -34,9 +34,13 @@ func TestExclude(t *testing.T) {
 		play(t, name, func(t *testing.T, m *machine) {
 			m.useSda()
 			tt.change(m)
-			claimed := []uint64{firstKey(other), firstKey(third)} // a node cannot give away the key of another one
-			err := Exclude(t.Context(), m.self, m.cluster, other, claimed, []string{"sda"}, func() bool { return !tt.expired }, nil)
-			checkError(t, err, tt.err)
+			e := Exclusion{
+				Node:  other,
+				Keys:  []uint64{firstKey(other), firstKey(third)}, // a node cannot give away the key of another one
+				Disks: []string{"sda"},
+				Valid: func() bool { return !tt.expired },
+			}
+			checkError(t, e.Apply(t.Context(), m.self, m.cluster), tt.err)
 			m.sda.expect(t, tt.disk)
 		})
 	}

@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package keys
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/o2cb-go/o2cb/libo2cb/beat"
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/reservation"
+	"github.com/o2cb-go/o2cb/libo2cb/stack"
+	"github.com/o2cb-go/o2cb/libo2cb/volume"
+)
+
+// This file finds out what a disk holds, and which nodes use it. A reservation makes the whole disk refuse the writes of
+// each machine without a key. These checks keep it from locking out another program, another cluster or a healthy node.
+
+// checkSuitable returns why a cluster must not reserve a disk, or nil if it may. It does not examine the device called skip.
+// An empty cluster name stands for any cluster.
+func checkSuitable(m host.Machine, disk host.Disk, clusterName, skip string) error {
+	if err := disk.Check(); err != nil {
+		return err
+	}
+	for _, name := range disk.Contents() {
+		if name == skip {
+			continue
+		}
+		v, err := m.Volume(name)
+		if err != nil && !errors.Is(err, volume.ErrNotOCFS2) {
+			return err
+		}
+		// The machines that use this device would get no key, and could no longer write to it.
+		if err != nil || !belongsTo(v.Superblock(), clusterName) {
+			return fmt.Errorf(
+				"%s also holds %s, which is not a volume of this cluster, and a reservation applies to the whole disk: %w there",
+				disk.Name, name, reservation.ErrUnsupported)
+		}
+	}
+	return nil
+}
+
+// belongsTo reports whether a volume can be one of an O2CB cluster. An empty name on either side matches any.
+func belongsTo(v *volume.Volume, clusterName string) bool {
+	nameMatches := v.ClusterName == "" || clusterName == "" || v.ClusterName == clusterName
+	return v.Stack == stack.Label && v.Owner == "" && nameMatches
+}
+
+// usersOn returns the nodes that are in the slot map of a volume on a disk, or have not stopped their heartbeat there.
+// If watchTime is not 0, it watches each volume for that long, and skips the old heartbeats that do not change.
+func usersOn(ctx context.Context, m host.Machine, disk host.Disk, watchTime time.Duration) ([]int, error) {
+	var users []int
+	for _, name := range disk.Contents() {
+		v, err := m.Volume(name)
+		if errors.Is(err, volume.ErrNotOCFS2) {
+			continue
+		}
+		if err != nil {
+			return nil, err // the volume may have a user without a key
+		}
+		found, err := usersOfVolume(ctx, m, v, watchTime)
+		if err != nil {
+			return nil, err
+		}
+		users = append(users, found...)
+	}
+	return sortedUnique(users), nil
+}
+
+// usersOfVolume is [usersOn] for one volume. Its result can have duplicates.
+func usersOfVolume(ctx context.Context, m host.Machine, v host.Volume, watchTime time.Duration) ([]int, error) {
+	slotMap, _, _, slotsErr := v.Slots(-1)
+
+	pauses := []time.Duration{0} // one before each reading of the heartbeats
+	if watchTime != 0 {
+		pauses = append(pauses, watchTime)
+	}
+	var region liveness.Region
+	for _, pause := range pauses {
+		sleepErr := m.Sleep(ctx, pause)
+		blocks, readErr := v.Heartbeats(cluster.MaxNodes)
+		if err := cmp.Or(slotsErr, sleepErr, readErr); err != nil {
+			return nil, err
+		}
+		region.Observe(-1, blocks, m.Now(), m.Now())
+	}
+
+	users := slices.Clone(slotMap)
+	for node, b := range region.Blocks {
+		if b.Generation == 0 {
+			continue // the heartbeat has ended
+		}
+		// A recent time in an unchanged block can mean a heartbeat that is only late. That test compares wall clocks, which
+		// is safe here because it can only add a user.
+		if watchTime == 0 || b.Seen || beat.Fresh(b.Slot, m.Wall()) {
+			users = append(users, node)
+		}
+	}
+	return users, nil
+}

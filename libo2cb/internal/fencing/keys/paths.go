@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package keys
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
+)
+
+// This file keeps this node's key valid on all paths to a disk. A disk can list a key and still refuse some writes of
+// its node: through a new path, or because of a fault of the Linux iSCSI target. The cure for both is to register the
+// key again. That must never give a key back to a node that has been fenced.
+
+// needsRenewal reports whether the disk may refuse this node although it lists its key. See [reservation.Disk.Renew].
+// removedEarlierBoot says that the caller has just removed the key of an earlier boot of this node.
+func (g *guard) needsRenewal(s situation, f facts, removedEarlierBoot bool) bool {
+	aboutToUse := s.refusesWrites != nil
+	if !aboutToUse {
+		return false
+	}
+	// A renewal would bring back a key that another machine has removed.
+	if !f.hasKey() {
+		return false
+	}
+	// A node that uses the disk never renews its key, because that could undo a fence.
+	if _, inUse := useOf(g.Machine, g.disk); inUse {
+		return false
+	}
+	// That removal is what triggers the fault. A test write could miss it, because it tries only one path, and shows
+	// nothing before the disk is reserved.
+	if removedEarlierBoot {
+		return true
+	}
+	return f.protected() && s.refusesWrites()
+}
+
+// maintain registers this node's key on new paths, and brings the disk's record up to date.
+func (g *guard) maintain(f facts, old record) error {
+	// On a new path, a key that the disk no longer has would undo a fence.
+	if !slices.Contains(f.keys, old.Key) {
+		return nil
+	}
+	r := old
+	r.Disk = g.disk.Name
+	r.Reserved = old.Reserved || f.protected()
+
+	var err error
+	if len(missingPaths(g.disk, r)) > 0 {
+		err = g.addPaths(&r)
+	}
+	changed := r.Disk != old.Disk || r.Reserved != old.Reserved || !slices.Equal(r.Paths, old.Paths)
+	if changed {
+		err = errors.Join(err, g.save(r))
+	}
+	return err
+}
+
+// addPaths registers the key of a record on the paths that lack it, and updates r.Paths. Its error is a [pathError].
+func (g *guard) addPaths(r *record) error {
+	paths, err := g.disk.AddPaths(uint64(r.Key), r.Paths)
+	r.Paths = paths
+	missing := len(missingPaths(g.disk, *r))
+	if err != nil {
+		return &pathError{err}
+	}
+	if missing > 0 {
+		return &pathError{fmt.Errorf("%d of its %d paths cannot be reached", missing, len(g.disk.Paths()))}
+	}
+	return nil
+}
+
+// missingPaths returns the paths to a disk on which the key of a record is not registered.
+func missingPaths(d host.Disk, r record) []string {
+	return slices.DeleteFunc(d.Paths(), func(path string) bool { return slices.Contains(r.Paths, path) })
+}
+
+// pathError says that a path has no key. The node can write through its other paths, so this fails no mount and no fence.
+type pathError struct{ error }
+
+func (e *pathError) Error() string { return "a path has no key: " + e.error.Error() }
+
+func isPathError(err error) bool {
+	_, is := errors.AsType[*pathError](err)
+	return is
+}
