@@ -19,6 +19,10 @@ import (
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 )
 
+// This file implements [Watchdog] with the kernel module softdog. In watchdog fencing, a node promises to reset itself by
+// a deadline, and the other nodes recover it after that time. softdog keeps that promise if the service hangs.
+// So this file refuses a softdog that would not reset the machine, and one that cannot be stopped when the promise ends.
+
 // WatchdogError says why softdog cannot be used, and what to do about it.
 type WatchdogError struct{ Found, Fix string }
 
@@ -45,21 +49,9 @@ func (l *linux) OpenWatchdog(ctx context.Context) (Watchdog, error) {
 			}
 		}
 	}
-	// Only the kernel's log shows all options of the module. Some kernels also have nowayout in sysfs.
-	options := ""
-	for _, line := range klog.Read(filepath.Join(l.root, "dev/kmsg")) {
-		if strings.HasPrefix(line.Text, "softdog: initialized.") {
-			options = line.Text
-		}
-	}
-	if forever, _ := smallfile.Read(folder + "/nowayout"); forever == "1" || strings.Contains(options, "nowayout=1") {
-		return nil, &WatchdogError{"softdog was loaded with nowayout=1, so it could not be stopped", reloadSoftdog}
-	}
-	if strings.Contains(options, "soft_noboot=") && !strings.Contains(options, "soft_noboot=0") {
-		return nil, &WatchdogError{
-			Found: "softdog was loaded with soft_noboot, so it would not reset this machine",
-			Fix:   reloadSoftdog,
-		}
+	// The options are checked first, because opening the device starts the watchdog.
+	if err := l.checkSoftdogOptions(folder); err != nil {
+		return nil, err
 	}
 	lockProgram()
 	path := filepath.Join(l.root, "dev", filepath.Base(folder))
@@ -69,10 +61,38 @@ func (l *linux) OpenWatchdog(ctx context.Context) (Watchdog, error) {
 			Found: "another program uses softdog",
 			Fix:   "find it with fuser -v " + path + " /dev/watchdog, and stop it or give it a hardware watchdog",
 		}
-	} else if err != nil {
+	}
+	if err != nil {
 		return nil, err
 	}
 	return softdog{f}, nil
+}
+
+// checkSoftdogOptions fails if the module was loaded with options that do not suit watchdog fencing.
+func (l *linux) checkSoftdogOptions(folder string) error {
+	// Only the kernel's log shows all options. If the module was loaded several times, the last line counts.
+	options := ""
+	for _, line := range klog.Read(filepath.Join(l.root, "dev/kmsg")) {
+		if strings.HasPrefix(line.Text, "softdog: initialized.") {
+			options = line.Text
+		}
+	}
+	// With nowayout, softdog would reset a healthy machine after the service has ended. Some kernels also show it in sysfs.
+	noWayOut, _ := smallfile.Read(folder + "/nowayout")
+	if noWayOut == "1" || strings.Contains(options, "nowayout=1") {
+		return &WatchdogError{
+			Found: "softdog was loaded with nowayout=1, so it could not be stopped",
+			Fix:   reloadSoftdog,
+		}
+	}
+	// With soft_noboot, this node would still run when the other nodes take over its locks.
+	if strings.Contains(options, "soft_noboot=") && !strings.Contains(options, "soft_noboot=0") {
+		return &WatchdogError{
+			Found: "softdog was loaded with soft_noboot, so it would not reset this machine",
+			Fix:   reloadSoftdog,
+		}
+	}
+	return nil
 }
 
 // findSoftdog returns softdog's folder in sysfs, or "". It opens no device, because that would start the watchdog.
@@ -82,8 +102,12 @@ func (l *linux) findSoftdog() string {
 	_, moduleErr := os.Stat(filepath.Join(l.root, "sys/module/softdog"))
 	onlyCandidate := moduleErr == nil && len(folders) == 1
 	for _, folder := range folders {
-		identity, err := smallfile.Read(folder + "/identity") // not every kernel has it
-		if identity == "Software Watchdog" || (err != nil && onlyCandidate) {
+		identity, err := smallfile.Read(folder + "/identity")
+		if identity == "Software Watchdog" {
+			return folder
+		}
+		// Not every kernel shows the identity. A wrong guess would start another watchdog, which could reset the machine.
+		if err != nil && onlyCandidate {
 			return folder
 		}
 	}
@@ -96,14 +120,18 @@ func loadSoftdog(ctx context.Context) error {
 	defer cancel()
 	words := []string{"/sbin/modprobe", "softdog", "nowayout=0", "soft_noboot=0"}
 	if _, err := os.Stat("/run/systemd/system"); err == nil {
-		words = append([]string{"systemd-run", "--quiet", "--service-type=oneshot", "--collect", "--property=DefaultDependencies=no"}, words...)
+		run := []string{"systemd-run", "--quiet", "--service-type=oneshot", "--collect", "--property=DefaultDependencies=no"}
+		words = append(run, words...)
 	}
 	out, err := exec.CommandContext(ctx, words[0], words[1:]...).CombinedOutput()
 	if err == nil {
 		return nil
 	}
-	return &WatchdogError{strings.Join(strings.Fields(fmt.Sprintf("the module softdog cannot be loaded: %v %s", err, out)), " "),
-		"type modprobe softdog nowayout=0; if it is missing, install the modules of the running kernel"}
+	found := fmt.Sprintf("the module softdog cannot be loaded: %v %s", err, out)
+	return &WatchdogError{
+		Found: strings.Join(strings.Fields(found), " "), // in one line
+		Fix:   "type modprobe softdog nowayout=0; if it is missing, install the modules of the running kernel",
+	}
 }
 
 // lockProgram locks the program's pages in memory, so that a stalled disk cannot block the code that keeps a promise.
@@ -140,11 +168,15 @@ func (d softdog) Start(timeout time.Duration) error {
 func (d softdog) Stop() error {
 	const usual, longest = 60, 65535 // seconds
 	if err := d.ioctl(unix.WDIOC_SETOPTIONS, unix.WDIOS_DISABLECARD); err != nil {
+		// The reset cannot be prevented, so it is delayed for as long as possible.
 		_ = d.ioctl(unix.WDIOC_SETTIMEOUT, longest)
-		return &WatchdogError{"softdog cannot be stopped, so it resets this machine 18 hours after the service has ended",
-			"load it with nowayout=0, and reboot this node"}
+		return &WatchdogError{
+			Found: "softdog cannot be stopped, so it resets this machine 18 hours after the service has ended",
+			Fix:   "load it with nowayout=0, and reboot this node",
+		}
 	}
-	return d.ioctl(unix.WDIOC_SETTIMEOUT, usual) // the next open starts it
+	// The next open starts the watchdog. With the short timeout of a promise, it could reset the machine too early.
+	return d.ioctl(unix.WDIOC_SETTIMEOUT, usual)
 }
 
 func (d softdog) Close() { _ = d.File.Close() }

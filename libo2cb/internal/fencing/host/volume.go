@@ -13,12 +13,16 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
+// This file implements [Volume] for a real device. Other nodes write to the same device, so the page cache of this node can be
+// outdated. All reads and writes bypass it. Otherwise a living node could look silent, and a write could restore old blocks.
+
 // diskVolume opens its device for each call. A descriptor that stays open would make lvchange and drbdadm fail
 // after an unmount.
 type diskVolume struct {
-	root, path string
-	super      *volume.Volume
-	slotMap    *volume.SlotMap // found at its first use
+	root    string // the machine's root directory
+	path    string // the device
+	super   *volume.Volume
+	slotMap *volume.SlotMap // where the slot map is; nil until its first use
 }
 
 func (l *linux) Volume(device string) (Volume, error) {
@@ -27,10 +31,13 @@ func (l *linux) Volume(device string) (Volume, error) {
 		return nil, fmt.Errorf("find %s in /dev: %w", device, err)
 	}
 	v := &diskVolume{root: l.root, path: path}
-	return v, v.open(func(d *volume.Device) (err error) {
-		v.super, err = volume.Read(d, d.SectorSize())
-		return err
-	})
+	d, err := volume.OpenDevice(path)
+	if err != nil {
+		return v, err
+	}
+	defer d.Close()
+	v.super, err = volume.Read(d, d.SectorSize())
+	return v, err
 }
 
 // VolumeAt returns the volume on the device at a path, whose superblock the caller has read.
@@ -38,48 +45,50 @@ func VolumeAt(root, path string, super *volume.Volume) Volume {
 	return &diskVolume{root: root, path: path, super: super}
 }
 
-func (v *diskVolume) open(use func(*volume.Device) error) error {
+func (v *diskVolume) Superblock() *volume.Volume { return v.super }
+
+func (v *diskVolume) Heartbeats(nodes int) ([]volume.Slot, error) {
+	area := v.super.Area
+	area.Blocks = min(area.Blocks, nodes)
+	d, err := volume.OpenDevice(v.path)
+	if err != nil {
+		return nil, err
+	}
+	defer d.Close()
+	return volume.ReadSlots(d, area)
+}
+
+func (v *diskVolume) Slots(node int) (nodes []int, slot int, replays uint32, err error) {
+	d, err := volume.OpenDevice(v.path)
+	if err != nil {
+		return nil, 0, 0, err
+	}
+	defer d.Close()
+	if err := v.findSlotMap(d); err != nil {
+		return nil, 0, 0, err
+	}
+	return v.slotMap.Journal(d, node)
+}
+
+func (v *diskVolume) DropJournals(except int) error {
 	d, err := volume.OpenDevice(v.path)
 	if err != nil {
 		return err
 	}
 	defer d.Close()
-	return use(d)
-}
-
-func (v *diskVolume) openSlotMap(use func(*volume.Device) error) error {
-	return v.open(func(d *volume.Device) (err error) {
-		if v.slotMap == nil {
-			if v.slotMap, err = volume.FindSlotMap(d); err != nil {
-				return err
-			}
-		}
-		return use(d)
-	})
-}
-
-func (v *diskVolume) Superblock() *volume.Volume { return v.super }
-
-func (v *diskVolume) Heartbeats(nodes int) (blocks []volume.Slot, err error) {
-	area := v.super.Area
-	area.Blocks = min(area.Blocks, nodes)
-	err = v.open(func(d *volume.Device) (err error) {
-		blocks, err = volume.ReadSlots(d, area)
+	if err := v.findSlotMap(d); err != nil {
 		return err
-	})
-	return blocks, err
+	}
+	return v.slotMap.DropJournals(d, except)
 }
 
-func (v *diskVolume) Slots(node int) (nodes []int, slot int, replays uint32, err error) {
-	err = v.openSlotMap(func(d *volume.Device) (err error) {
-		nodes, slot, replays, err = v.slotMap.Journal(d, node)
-		return err
-	})
-	return nodes, slot, replays, err
-}
-
-func (v *diskVolume) DropJournals(except int) error {
-	return v.openSlotMap(func(d *volume.Device) error { return v.slotMap.DropJournals(d, except) })
+// findSlotMap sets v.slotMap, unless it is known already.
+func (v *diskVolume) findSlotMap(d *volume.Device) (err error) {
+	if v.slotMap != nil {
+		return nil
+	}
+	v.slotMap, err = volume.FindSlotMap(d)
+	return err
 }
 
 func (v *diskVolume) Demote(m Mount, global bool) error {
@@ -87,25 +96,35 @@ func (v *diskVolume) Demote(m Mount, global bool) error {
 	return superblock.Demote(superblock.Mount{UUID: v.super.UUID, Folder: folder, Inode: m.Inode, Global: global})
 }
 
-// EditBlock bypasses the page cache, in which one page holds the blocks of eight nodes.
 func (v *diskVolume) EditBlock(node int, edit func([]byte) bool) error {
+	// A write beyond the heartbeat area would damage the file system.
 	area := v.super.Area
 	if node >= area.Blocks {
 		return fmt.Errorf("%s has no heartbeat block for node %d", v.path, node)
 	}
+	// One page of the page cache holds the blocks of eight nodes. Without O_DIRECT, the write would also put old heartbeats
+	// of seven other nodes back on the disk.
 	f, err := os.OpenFile(v.path, os.O_RDWR|unix.O_DIRECT|unix.O_DSYNC, 0)
 	if err != nil {
 		return err
 	}
 	defer f.Close() // O_DSYNC has reported all errors
-	aligned, err := unix.Mmap(-1, 0, area.BlockBytes, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_ANON|unix.MAP_PRIVATE)
+	// O_DIRECT needs an aligned buffer.
+	block, err := unix.Mmap(-1, 0, area.BlockBytes, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_ANON|unix.MAP_PRIVATE)
 	if err != nil {
 		return err
 	}
-	defer unix.Munmap(aligned)
+	defer unix.Munmap(block)
+
 	offset := (int64(area.StartBlock) + int64(node)) * int64(area.BlockBytes)
-	if _, err = f.ReadAt(aligned, offset); err == nil && edit(aligned) {
-		_, err = f.WriteAt(aligned, offset)
+	// After a failed read, the buffer does not have the block. Writing it could end the heartbeat of a living node, and
+	// the other nodes would then replay its journal.
+	if _, err := f.ReadAt(block, offset); err != nil {
+		return err
 	}
+	if mustWrite := edit(block); !mustWrite {
+		return nil
+	}
+	_, err = f.WriteAt(block, offset)
 	return err
 }

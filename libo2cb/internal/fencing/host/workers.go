@@ -10,7 +10,8 @@ import (
 // Workers are goroutines, one for each job. They are cancelled and never waited for, because their disks may hang.
 type Workers[Job comparable] map[Job]context.CancelFunc
 
-// Match starts and cancels goroutines until each job has one. It returns the cancelled jobs.
+// Match starts a goroutine for each of the jobs that has none, and cancels the goroutines of all other jobs.
+// It returns the cancelled jobs. Calls must not overlap.
 func (w Workers[Job]) Match(ctx context.Context, jobs []Job, work func(context.Context, Job)) (cancelled []Job) {
 	for job, cancel := range w {
 		if !slices.Contains(jobs, job) {
