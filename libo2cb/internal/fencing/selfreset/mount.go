@@ -4,109 +4,92 @@ package selfreset
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/o2cb-go/o2cb/internal/errorlog"
 	"github.com/o2cb-go/o2cb/internal/logtext"
 	"github.com/o2cb-go/o2cb/internal/lsm"
 	"github.com/o2cb-go/o2cb/internal/patience"
-	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/keys"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/watch"
 	"github.com/o2cb-go/o2cb/libo2cb/stack"
 )
 
+// This file notices that another node has replayed this node's journal on a mounted volume. It does so by reading the
+// volume's slot map, which says which node uses which journal. After a replay, each further write of this node can
+// overwrite the changes of the other nodes, so the node resets. This evidence needs neither reservations nor a network.
+//
+// An unmount frees the slot too, and a device can get new contents. Neither of these must reset the node.
+
 const (
 	// slotPause is the time between two readings of a slot map, and so about how long a resumed node can write.
 	slotPause = 200 * time.Millisecond
 	// keyLimit is how long a reset waits to learn whether the node has lost its keys too.
 	keyLimit = 100 * time.Millisecond
-	// settledReadings is how many equal readings of a slot map precede a demotion. By then the mount or the
-	// recovery has normally ended, and a short mount is left alone.
-	settledReadings = int(time.Second / slotPause)
-	// dropFailures is how many drops in a row must fail before a warning. One can race with another node's write.
-	dropFailures = 10
 )
 
-// journal identifies the state of this node's journal. A replay frees its slot and raises its recovery generation. Only the
-// latter lasts if the node boots again, and an image of its old memory is restored after that.
+// journal identifies the state of this node's journal. A replay frees its slot, and raises its recovery generation.
+// The slot alone would miss one case: the node boots again and gets the same slot, and then an image of its old memory
+// is restored.
 type journal struct {
 	slot       int // -1 for none, as on a read-only device
 	generation uint32
 }
 
+func (j journal) hasSlot() bool { return j.slot >= 0 }
+
+// mountWatch is the state of [Service.watchMount].
+type mountWatch struct {
+	*Service
+	mount    host.Mount
+	volume   host.Volume
+	me       int
+	own      journal // from the first reading in which this node had a slot
+	failures errorlog.Filter
+}
+
 // watchMount watches a mount until ctx ends, or until another node has replayed its journal.
 func (s *Service) watchMount(ctx context.Context, m host.Mount) {
 	v := s.openMount(ctx, m)
-	if v == nil || v.Superblock().Stack != stack.Label {
+	if v == nil {
 		return
 	}
-	me, own := s.Online().Local().Number, journal{slot: -1}
-	failures := errorlog.Filter{Tolerate: settledReadings} // a reading can race with another node's write
-	read := func(v host.Volume) (nodes []int, j journal, ok bool) {
-		if !s.Lasts(m) {
-			return nil, j, false
-		}
-		nodes, slot, generation, err := v.Slots(me)
-		failures.Report(s.log.Warnf, "cannot watch the slot map of "+m.Device, err)
-		return nodes, journal{slot, generation}, err == nil
+	// The node numbers of another cluster stack are not those of this cluster.
+	if v.Superblock().Stack != stack.Label {
+		return
 	}
-	journalChanged := func(v host.Volume) bool {
-		_, current, ok := read(v)
-		return ok && current != own
+	w := &mountWatch{
+		Service:  s,
+		mount:    m,
+		volume:   v,
+		me:       s.Online().Local().Number,
+		own:      journal{slot: -1},
+		failures: errorlog.Filter{Tolerate: settledReadings}, // a reading can race with another node's write
 	}
-	demotions := make(chan struct{}, 1)
-	go s.dropJournals(ctx, m, me)
-	go s.demoteOnRequest(ctx, m, v, demotions)
-	var last []int
-	settled := 0
+	demotions := newDemoter(s, m, v)
+	go s.dropJournals(ctx, m, w.me)
+	go demotions.run(ctx)
+
 	for range s.Every(ctx, slotPause) {
-		nodes, now, ok := read(v)
+		nodes, current, ok := w.readSlotMap(v)
 		if !ok {
 			continue
 		}
-		if own.slot < 0 {
-			own = now
+		if !w.own.hasSlot() {
+			w.own = current
 		}
-		if now != own && s.replayed(ctx, m, v, journalChanged) {
+		if current != w.own && w.confirmReplay() {
+			s.declaredDead(w.replayEvidence(ctx))
 			return
 		}
-		// A mount and a recovery leave the superblock's lock with some node, and both change the slot map.
-		s.mu.Lock()
-		settled++
-		if !s.demote || !slices.Equal(nodes, last) {
-			last, settled = nodes, 0
-		}
-		s.mu.Unlock()
-		shared := len(nodes) > 1 && now.slot >= 0
-		if settled == settledReadings && shared && len(demotions) == 0 {
-			demotions <- struct{}{}
-		}
+		demotions.observe(nodes, current)
 	}
-}
-
-// replayed makes sure that the device still holds the mounted volume, and then declares this node dead.
-func (s *Service) replayed(ctx context.Context, m host.Mount, was host.Volume, changed func(host.Volume) bool) bool {
-	v, err := s.Volume(m.Device)
-	sameVolume := err == nil && v.Superblock().UUID == was.Superblock().UUID
-	if !sameVolume || !changed(v) || !s.Lasts(m) {
-		return false
-	}
-	// If this node has lost its keys too, it has done no damage, so "o2cb_ctl why" must not advise a repair.
-	evidence := logtext.JournalReplayed.With(m.Device)
-	lockedOut := func() (string, error) { return keys.LockedOut(s.Machine, m.Device), nil }
-	if disk, _ := patience.Do(ctx, keyLimit, context.DeadlineExceeded, lockedOut); disk != "" {
-		evidence = logtext.KeyRemoved.With(disk)
-	}
-	s.declaredDead(evidence)
-	return true
 }
 
 // openMount retries until it can read the slot map of a mount. It returns nil if ctx ends first.
 func (s *Service) openMount(ctx context.Context, m host.Mount) host.Volume {
-	warned := false
+	isFirstFailure := true
 	for range s.Every(ctx, watch.CalmPause) {
 		v, err := s.Volume(m.Device)
 		if err == nil {
@@ -115,45 +98,50 @@ func (s *Service) openMount(ctx context.Context, m host.Mount) host.Volume {
 		if err == nil {
 			return v
 		}
-		if !warned && s.Lasts(m) {
+		if isFirstFailure && s.Lasts(m) {
 			s.log.Warnf("cannot watch the slot map of %s: %v", m.Device, lsm.Explain(err))
 		}
-		warned = true
+		isFirstFailure = false
 	}
 	return nil
 }
 
-// demoteOnRequest has its own goroutine, because a demotion can block.
-func (s *Service) demoteOnRequest(ctx context.Context, m host.Mount, v host.Volume, requests <-chan struct{}) {
-	for warned := false; ; {
-		select {
-		case <-requests:
-		case <-ctx.Done():
-			return
-		}
-		if err := v.Demote(m, s.Online().Mode() == cluster.GlobalHeartbeat); err != nil && !warned && ctx.Err() == nil {
-			warned = true
-			s.log.Warnf("the next recovery of %s may take 12 seconds longer: cannot demote the lock of its superblock: %v", m.Device, err)
-		}
+// readSlotMap returns the nodes in a volume's slot map, and this node's journal. ok is false after an error or an unmount.
+func (w *mountWatch) readSlotMap(v host.Volume) (nodes []int, j journal, ok bool) {
+	if !w.Lasts(w.mount) {
+		return nil, journal{}, false
 	}
+	nodes, slot, generation, err := v.Slots(w.me)
+	w.failures.Report(w.log.Warnf, "cannot watch the slot map of "+w.mount.Device, err)
+	return nodes, journal{slot: slot, generation: generation}, err == nil
 }
 
-// dropJournals keeps the other nodes' journals out of the page cache until ctx ends: see fault 15 in
-// docs/kernel-faults.md. One drop after a node's last write is enough. No replay begins before that drop, because even a
-// fence needs three seconds of silence.
-func (s *Service) dropJournals(ctx context.Context, m host.Mount, me int) {
-	v, failures := s.openMount(ctx, m), 0
-	for range s.Every(ctx, watch.CalmPause) {
-		if !s.Lasts(m) { // the device may be about to be removed
-			continue
-		}
-		err := v.DropJournals(me)
-		failures++
-		if err == nil {
-			failures = 0
-		} else if failures == dropFailures && ctx.Err() == nil {
-			s.log.Warnf("a recovery of %s may lose writes: cannot drop its journals from the page cache: %v",
-				m.Device, err)
-		}
+// confirmReplay reports whether a change of this node's journal was really a replay. Each check prevents a false reset.
+func (w *mountWatch) confirmReplay() bool {
+	// The device may hold another volume by now, whose slot map says nothing about this mount.
+	v, err := w.Volume(w.mount.Device)
+	if err != nil {
+		return false
 	}
+	if v.Superblock().UUID != w.volume.Superblock().UUID {
+		return false
+	}
+	// A single reading can race with another node's write.
+	_, current, ok := w.readSlotMap(v)
+	if !ok || current == w.own {
+		return false
+	}
+	// This check has to come after the reading. If the mount still lasts now, no unmount has freed the slot before.
+	return w.Lasts(w.mount)
+}
+
+// replayEvidence returns the evidence for a replayed journal.
+func (w *mountWatch) replayEvidence(ctx context.Context) string {
+	// If this node has lost its keys too, it has done no damage. After KeyRemoved, "o2cb_ctl why" advises no repair.
+	// The time limit keeps a hanging disk from delaying the reset.
+	lockedOut := func() (string, error) { return keys.LockedOut(w.Machine, w.mount.Device), nil }
+	if disk, _ := patience.Do(ctx, keyLimit, context.DeadlineExceeded, lockedOut); disk != "" {
+		return logtext.KeyRemoved.With(disk)
+	}
+	return logtext.JournalReplayed.With(w.mount.Device)
 }

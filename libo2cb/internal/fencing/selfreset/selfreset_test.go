@@ -91,7 +91,7 @@ func TestWatchMount(t *testing.T) {
 			defer cancel()
 			system := &scripted{readings: readings}
 			w := watch.New(ctx, host.Machine{System: system}, &cluster.Cluster{Nodes: []cluster.Node{{Number: 3, Local: true}}})
-			(&Service{Watcher: w, log: system, reset: true}).watchMount(ctx, host.Mount{})
+			(&Service{Watcher: w, log: system, resetIfDead: true}).watchMount(ctx, host.Mount{})
 			if got := system.reason != ""; got != want {
 				t.Errorf("%s: reset %t, want %t", readings, got, want)
 			}
