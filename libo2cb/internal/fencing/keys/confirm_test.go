@@ -14,6 +14,7 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/watch"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/reservation"
+	"github.com/o2cb-go/o2cb/libo2cb/settings"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
@@ -108,8 +109,12 @@ func TestJoin(t *testing.T) {
 		"a path has no key":           {change: func(m *machine) { m.sda.paths = []string{"sdx"} }, disk: allKeys},
 		"another type of reservation": {change: func(m *machine) { m.sda.otherType = true }, disk: withoutMe},
 		"another cluster's disk":      {change: func(m *machine) { m.sda.keys = []uint64{foreignKey} }, disk: "reserved [x]"},
-		"the setting is off":          {change: unreserve, disk: "[0 2]"},
-		"an old key without setting":  {change: func(m *machine) { unreserve(m); earlierBoot(m) }, disk: "[0 1 2]"},
+		"unreadable settings": {
+			change: func(m *machine) { checkError(m.t, os.MkdirAll(m.self.Path("etc/sysconfig/o2cb"), 0o755), "") },
+			disk:   allKeys,
+		},
+		"the setting is off":         {change: unreserve, disk: "[0 2]"},
+		"an old key without setting": {change: func(m *machine) { unreserve(m); earlierBoot(m) }, disk: "[0 1 2]"},
 
 		"the last node reserves":   {change: unreserved(asIs), disk: allKeys},
 		"a node has no key yet":    {change: unreserved(func(m *machine) { m.sda.Unregister(firstKey(third)) }), disk: "[0 1]"},
@@ -146,6 +151,10 @@ func TestJoinRenewsKey(t *testing.T) {
 			change:  func(m *machine, _ *fakeVolume) { m.sda.keys = append(m.sda.keys, firstKey(me)+1) },
 			renewed: true,
 		},
+		"this node loses its key meanwhile": {change: func(m *machine, _ *fakeVolume) {
+			m.sda.keys = append(m.sda.keys, firstKey(me)+1)
+			m.sda.afterPreempt = func(d *fakeDisk) { d.keys = []uint64{foreignKey} }
+		}},
 	} {
 		play(t, name, func(t *testing.T, m *machine) {
 			v := m.volumes["sda"]
@@ -199,8 +208,12 @@ func TestAwaitFenced(t *testing.T) {
 		"writes one more heartbeat":    {change: func(m *machine) { writes(m, "sda", beats{until: 2}) }, second: 14, disk: withoutOther},
 		"has stopped":                  {change: func(m *machine) { writes(m, "sda", stopped) }, disk: allKeys},
 		"has stopped, but left a slot": {change: func(m *machine) { writes(m, "sda", stopped); hasSlot(m) }, second: 12, disk: withoutOther},
-		"answers pings":                {change: func(m *machine) { m.answers = true }, disk: allKeys},
-		"answers pings, with a slot":   {change: func(m *machine) { m.answers = true; hasSlot(m) }, second: 12, disk: withoutOther},
+		"stops later, and leaves a slot": {
+			change: func(m *machine) { writes(m, "sda", beats{until: 4, stops: true}); hasSlot(m) },
+			second: 16, disk: withoutOther,
+		},
+		"answers pings":              {change: func(m *machine) { m.answers = true }, disk: allKeys},
+		"answers pings, with a slot": {change: func(m *machine) { m.answers = true; hasSlot(m) }, second: 12, disk: withoutOther},
 		"writes only to another disk": {
 			change: func(m *machine) { m.beat("sdb"); writes(m, "sdb", beats{until: never}) },
 			second: 7, disk: allKeys,
@@ -208,6 +221,19 @@ func TestAwaitFenced(t *testing.T) {
 		"writes only to another disk, with a slot": {
 			change: func(m *machine) { m.beat("sdb"); writes(m, "sdb", beats{until: never}); hasSlot(m) },
 			second: 21, disk: allKeys,
+		},
+		"stalls only on this disk, with a slot": {
+			change: func(m *machine) {
+				m.beat("sdb")
+				writes(m, "sda", beats{until: 2})
+				writes(m, "sdb", beats{until: never})
+				hasSlot(m)
+			},
+			second: 23, disk: allKeys,
+		},
+		"a slot, but no global heartbeat": {
+			change: func(m *machine) { global(m); delete(m.volumes["sda"].beats, other); hasSlot(m) },
+			second: 12, disk: withoutOther,
 		},
 		"a global heartbeat":                 {change: global, second: 12, disk: withoutOther},
 		"a global heartbeat has awaited it":  {change: func(m *machine) { global(m); tally(m) }, second: 6, disk: withoutOther},
@@ -300,4 +326,27 @@ func TestJoinAddsPath(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The administrator may have cleared the disk on purpose. It must then wait for the keys of all nodes again.
+func TestJoinForgetsReservationOfUnusedDisk(t *testing.T) {
+	play(t, "cleared", func(t *testing.T, m *machine) {
+		m.configure("O2CB_STORAGE_FENCING=true")
+		m.register(m.sda)
+		_ = m.sda.Clear(0)
+		checkError(t, Join(t.Context(), m.self, "sda"), "")
+		m.beat("sda")
+		m.serve(settings.Settings{})
+		m.runUntil(15)
+		m.sda.expect(t, "[1]")
+	})
+}
+
+func TestUnconnected(t *testing.T) {
+	play(t, "one of two nodes is connected", func(t *testing.T, m *machine) {
+		m.linkedUntil = never
+		if got := Unconnected(m.self, m.cluster); !slices.Equal(got, []int{third}) {
+			t.Errorf("the unconnected nodes are %v", got)
+		}
+	})
 }

@@ -84,14 +84,14 @@ func (v scriptedVolume) Slots(node int) (nodes []int, slot int, generation uint3
 func TestWatchMount(t *testing.T) {
 	for readings, want := range map[string]bool{
 		"sss": false, "s--": true, "see--": true, "sgg": true, "ggg": false, "sgs": false,
-		"s-s": false, "s-e": false, "su": false, "s-u": false, "------": false,
+		"s-s": false, "ssgs": false, "ss-s": false, "s-e": false, "su": false, "s-u": false, "------": false,
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
 			system := &scripted{readings: readings}
 			w := watch.New(ctx, host.Machine{System: system}, &cluster.Cluster{Nodes: []cluster.Node{{Number: 3, Local: true}}})
-			(&Service{Watcher: w, log: system, reset: true}).watchMount(ctx, host.Mount{})
+			(&Service{Watcher: w, log: system, resetIfDead: true}).watchMount(ctx, host.Mount{})
 			if got := system.reason != ""; got != want {
 				t.Errorf("%s: reset %t, want %t", readings, got, want)
 			}
