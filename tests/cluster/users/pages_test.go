@@ -70,7 +70,7 @@ func playLease([]string) int {
 	return rig.ExitStatus(lease.Resign(ctx))
 }
 
-// testFileLocks shows what docs/install.md warns of: an fcntl lock holds on one node, and flock on all.
+// testFileLocks shows what docs/programs.md warns of: an fcntl lock holds on one node, and flock on all.
 func testFileLocks(t *testing.T, c *lab.Cluster) {
 	here, there := c.Node(0), c.Node(1)
 	for _, n := range c.Nodes() {

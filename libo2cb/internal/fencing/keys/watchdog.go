@@ -111,9 +111,3 @@ func (e Exclusion) Apply(ctx context.Context, m host.Machine, c *cluster.Cluster
 	}
 	return nil
 }
-
-// Exclude is [Exclusion.Apply] with the fields as parameters.
-func Exclude(ctx context.Context, m host.Machine, c *cluster.Cluster, node int, theirs []uint64, ids []string,
-	valid func() bool, tell func(string)) error {
-	return Exclusion{Node: node, Keys: theirs, Disks: ids, Valid: valid, Tell: tell}.Apply(ctx, m, c)
-}
