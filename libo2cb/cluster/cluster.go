@@ -4,8 +4,15 @@
 // /etc/ocfs2/cluster.conf and the kernel's node manager are read into this model, so that the
 // two can be compared.
 //
-// The package does no input or output, and imports nothing of this project. Package conf reads
-// text into the model, and package configfs reads the running kernel.
+// A [Violation] is a broken rule, and a [Finding] is a violation with its
+// position in a file. Each has a fix, which is stored in the field Mend. The C
+// tools are the programs of ocfs2-tools, which this project replaces, and the
+// original README is their README.O2CB. An error is permissible if both the C
+// tools and the kernel tolerate it. A stanza is one section of cluster.conf.
+//
+// The package does no input or output, and imports nothing of this project.
+// Package conf reads text into the model, and package configfs reads the
+// running kernel.
 //
 // Do not use it for clusters of other stacks. With pcmk or cman, only corosync knows the members.
 package cluster

@@ -42,6 +42,8 @@ func CheckNodeName(name string) []Violation {
 	if len(name) > MaxNodeName {
 		broken = append(broken, tooLong("node name", name, MaxNodeName, false))
 	}
+	// A host name with its domain works, so its dots get a warning and not the
+	// error for invalid characters.
 	host, domain, dotted := strings.Cut(name, ".")
 	validHost := host != "" && checkCharacters("", host) == nil
 	if dotted && validHost && strings.Trim(domain, ".") == domain {
@@ -192,6 +194,7 @@ func wordOrDash(r rune) rune {
 	return '-'
 }
 
+// isWord reports whether c is allowed in a name.
 func isWord(c byte) bool {
 	return isLetter(c) || isDigit(c) || strings.IndexByte("-_", c) >= 0
 }

@@ -92,6 +92,7 @@ func CheckAddress(address netip.Addr) []Violation {
 		}}
 	}
 	octets := address.As4()
+	// Multicast and reserved addresses begin at 224.0.0.0.
 	if octets[0] != 0 && octets[0] < 224 {
 		return nil
 	}
@@ -305,6 +306,7 @@ func duplicate(code Code, s Subject, first int, found, fix string) Violation {
 // renumberFix suggests a free node number. It avoids 0 if possible: with a node 0, the second
 // mount hangs on Linux 5.8 to 5.18.
 func (c *Cluster) renumberFix() string {
+	// The extra node makes the number 0 count as taken.
 	free, ok := (&Cluster{Nodes: append([]Node{{Number: 0}}, c.Nodes...)}).FreeNumber()
 	if !ok {
 		free, ok = c.FreeNumber()

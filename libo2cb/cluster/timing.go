@@ -275,6 +275,7 @@ func (t Timing) checkKeepalive(name func(Setting) string) []Violation {
 	if used.KeepaliveDelay < used.IdleTimeout {
 		return nil
 	}
+	// Attach the violation to a setting that t has set.
 	about := KeepaliveDelay
 	if t.KeepaliveDelay == 0 {
 		about = IdleTimeout

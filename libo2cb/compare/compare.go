@@ -24,6 +24,9 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
+// This file compares a peer's answer with this node's configuration. It also
+// defines the value block in which a node publishes its fencing settings.
+
 // compare sets the state of a peer from the reply.
 func (q *Inquiry) compare(ctx context.Context, p *Peer, reply peers.Reply) {
 	block, answered := reply.Records[p.Number]
@@ -47,6 +50,9 @@ func (q *Inquiry) compare(ctx context.Context, p *Peer, reply peers.Reply) {
 	}
 }
 
+// compareRecord sets the state of a peer from the value blocks with its record
+// and its fencing settings. If the record is unusable, the state stays Unknown
+// and the reason says why.
 func (q *Inquiry) compareRecord(p *Peer, block, fencing []byte) {
 	theirs, err := peers.Decode(block)
 	switch {
@@ -82,6 +88,7 @@ func whyNotPublished(err error) error {
 // blockReadTimeout limits the time for reading the heartbeat blocks of peers that did not answer.
 const blockReadTimeout = time.Second
 
+// unanswered reports whether the comparison has no result for a peer yet.
 func unanswered(p Peer) bool { return p.State == Unknown }
 
 // liveSlots returns the heartbeat blocks of the live nodes, by node number. It reads the disks only
@@ -170,6 +177,8 @@ func (q *Inquiry) readFencing() []byte {
 	return block
 }
 
+// decodeFencing parses a value block. ok is false if it is empty or has another
+// layout.
 func decodeFencing(block []byte) (f fencing, ok bool) {
 	_, err := binary.Decode(block, binary.BigEndian, &f)
 	return f, err == nil && bytes.HasPrefix(block, []byte(fencingMagic))

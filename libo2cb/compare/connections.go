@@ -19,6 +19,11 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
+// The node manager is the kernel's part of O2CB. It keeps one TCP connection to
+// each live node. This file checks those connections before this node joins a
+// lock domain, and explains missing answers with the refusals in the kernel's
+// log.
+
 // Connections are the kernel's TCP connections, by the other end's address.
 type Connections map[netip.Addr][]Ports
 
@@ -108,10 +113,10 @@ func (q *Inquiry) checkConnections(ctx context.Context) error {
 	if !known || q.Blocks == nil {
 		return nil
 	}
-	silent := slices.DeleteFunc(slices.Clone(q.cluster.Nodes), func(n cluster.Node) bool {
+	disconnected := slices.DeleteFunc(slices.Clone(q.cluster.Nodes), func(n cluster.Node) bool {
 		return n.Local || all.To(n, q.cluster)
 	})
-	if len(silent) == 0 {
+	if len(disconnected) == 0 {
 		return nil
 	}
 	for _, r := range q.cluster.Regions {
@@ -121,9 +126,9 @@ func (q *Inquiry) checkConnections(ctx context.Context) error {
 		slots, err := q.Blocks(ctx, r)
 		if err != nil {
 			return fmt.Errorf("node %s is not connected, and whether it is alive cannot be read: %w",
-				silent[0].Name, err)
+				disconnected[0].Name, err)
 		}
-		for _, n := range silent {
+		for _, n := range disconnected {
 			isLive := func(s volume.Slot) bool { return s.Number == n.Number && beat.Fresh(s, time.Now()) }
 			if slices.ContainsFunc(slots, isLive) {
 				return fmt.Errorf("no node can join a lock domain while node %s (number %d, %s) is alive and not connected, or has just died: "+
@@ -138,6 +143,9 @@ func (q *Inquiry) checkConnections(ctx context.Context) error {
 func (q *Inquiry) refusals() []peers.Refusal {
 	now := klog.Now()
 	return slices.DeleteFunc(peers.Refusals(klog.Read(q.path("dev/kmsg"))), func(r peers.Refusal) bool {
+		// A refusal is outdated if this node's setting has changed since. A
+		// refusal to connect has expired if the kernel has stopped repeating
+		// it.
 		outdated := r.Own != "" && r.Own != q.own.Timing.Get(cluster.Setting(r.Setting))
 		expired := !r.Connected && now-r.At > q.maxRefusalAge()
 		return outdated || expired
@@ -175,6 +183,8 @@ func (q *Inquiry) addRefusals(live map[int]volume.Slot) {
 	}
 }
 
+// addRefusal adds one refusal to a peer. A refusal without a setting only
+// explains why the peer's state is unknown.
 func (q *Inquiry) addRefusal(p *Peer, r peers.Refusal) {
 	if r.Setting == "" {
 		if p.State == Unknown {
@@ -184,6 +194,7 @@ func (q *Inquiry) addRefusal(p *Peer, r peers.Refusal) {
 	}
 	d := peers.Difference{Setting: r.Setting, Own: r.Own, Theirs: r.Theirs}
 	if d.Own == "" {
+		// The kernel has logged that the values differ, but not what they are.
 		d.Own, d.Theirs = q.own.Layout.Describe(r.Setting), "another"
 	}
 	if p.State == Unknown {

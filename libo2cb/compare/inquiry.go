@@ -5,7 +5,15 @@
 // configuration and asks for the others through package peers. If a node does not answer, it
 // uses the heartbeat blocks and the kernel's log.
 //
-// This package exists for the product itself. Other programs should start at package libo2cb.
+// A peer is another node of the cluster. A lock domain is a named set of
+// cluster locks. Each lock has a value block of 64 bytes, and a node publishes
+// data by writing it there. A heartbeat block is the sector of a shared disk
+// that a node rewrites to show that it is alive, and a region is the disk area
+// with these blocks. A refusal is a message in the kernel's log that two nodes
+// could not connect or share a domain.
+//
+// This package exists for the product itself. Other programs should start at
+// package libo2cb.
 //
 // Do not use it to compare configuration files that are not in use.
 package compare
@@ -150,7 +158,10 @@ func unknownPeers(have *cluster.Cluster) []Peer {
 	return all
 }
 
-// run asks and fills the report.
+// run queries the peers and fills the report, within the time limit Patience.
+// It starts again if this node's configuration changes meanwhile. For peers
+// that did not answer, it then consults the heartbeat blocks and the kernel's
+// log.
 func (q *Inquiry) run(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, q.Patience)
 	defer cancel()
@@ -218,6 +229,8 @@ func (q *Inquiry) ask(ctx context.Context) error {
 			return err
 		}
 	}
+	// This node may be in the domain. Publish its records, and ask for those of
+	// the peers.
 	record := q.own.Encode()
 	q.fencing = q.readFencing()
 	request.Record, request.Fencing = record[:], q.fencing
@@ -244,6 +257,7 @@ func (q *Inquiry) ask(ctx context.Context) error {
 	return nil
 }
 
+// errOutdated makes run publish and ask again.
 var errOutdated = errors.New("the configuration has changed while it was published")
 
 // filesChanged reports whether the published records are outdated. They may then have replaced the newer ones of
@@ -328,6 +342,8 @@ func (q *Inquiry) unsafeToJoin(ctx context.Context, have *cluster.Cluster) error
 			return err
 		}
 		device := DeviceNumber(q.Root, r.Device)
+		// users counts the references to the region. Subtract that of a mount
+		// and those of running mount helpers, to see whether any other remains.
 		isMounted := slices.ContainsFunc(mounts, func(v procfs.Mount) bool { return v.Device == device })
 		if isMounted {
 			users--

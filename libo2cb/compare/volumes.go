@@ -22,6 +22,10 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
+// This file finds mount points at which two nodes have mounted different
+// storage: another volume, another folder of the same volume (a bind mount), or
+// a copy of the disk with the same UUID.
+
 // mountRecord is what a node publishes about its mounts, in the layout of the value block. Older versions publish none.
 type mountRecord struct {
 	Time   uint32 // in Unix seconds, by the clock that also stamps the node's heartbeats
@@ -35,6 +39,8 @@ type mountSum struct {
 	Folder byte    // a checksum
 }
 
+// sumOfMount shortens a mount to its entry. It sets the lowest bit of the
+// path's checksum, so that a used entry is never zero.
 func sumOfMount(path string, s mountsource.Source) mountSum {
 	crc := crc32.ChecksumIEEE([]byte(path))
 	sum := mountSum{Path: [3]byte{byte(crc) | 1, byte(crc >> 8), byte(crc >> 16)}, Folder: byte(checksum(s.Folder))}
@@ -82,7 +88,7 @@ func (q *Inquiry) compareMounts(ctx context.Context, peer int, block []byte) (fo
 		}
 		own := sumOfMount(path, source)
 		switch i := slices.IndexFunc(theirs.Mounts[:], func(m mountSum) bool { return m.Path == own.Path }); {
-		case i < 0:
+		case i < 0: // the peer has not published this mount point
 		case theirs.Mounts[i].UUID != own.UUID:
 			add(mountsource.SettingVolume, fmt.Sprintf("another volume (%X...)", theirs.Mounts[i].UUID))
 		case theirs.Mounts[i].Folder != own.Folder:
@@ -94,8 +100,11 @@ func (q *Inquiry) compareMounts(ctx context.Context, peer int, block []byte) (fo
 	return found
 }
 
-// wasAbsent reports whether a peer wrote no heartbeats to this node's disk at a time when it had mounted the volume.
-// A later unmount does not make that true, so the peer's record may be old.
+// wasAbsent reports whether a peer wrote no heartbeats to this node's disk at a
+// time when it had mounted the volume. The peer then uses a copy of the disk.
+// mounted is the time of the peer's record. Heartbeats are compared with that
+// time and not with the present, so the answer stays right if the peer has
+// unmounted since. wasAbsent returns false if it cannot tell.
 func (q *Inquiry) wasAbsent(ctx context.Context, r cluster.Region, peer int, mounted time.Time) bool {
 	if q.Blocks == nil || len(q.cluster.Regions) == 1 { // a peer that answers shares one region
 		return false
@@ -108,6 +117,7 @@ func (q *Inquiry) wasAbsent(ctx context.Context, r cluster.Region, peer int, mou
 	defer cancel()
 	slots, err := q.Blocks(ctx, r)
 	return err == nil && !slices.ContainsFunc(slots, func(s volume.Slot) bool {
+		// Sequence is the time of the last heartbeat, by the peer's clock.
 		return s.Number == peer && time.Unix(int64(s.Sequence), 0).After(mounted.Add(-q.own.Timing.DeadTime()))
 	})
 }

@@ -78,6 +78,7 @@ func (f *File) Format() error {
 	return nil
 }
 
+// formatter writes the canonical form of a tree to out.
 type formatter struct {
 	*tree
 	out   strings.Builder
@@ -150,6 +151,7 @@ func (w *formatter) blocks(blocks []string) {
 
 // canonicalOrder returns the stanzas in the order in which they are written.
 func (w *formatter) canonicalOrder() []*stanza {
+	// rank numbers the clusters in the order of the file.
 	rank := map[string]int{}
 	for _, s := range w.stanzas {
 		if name, there := w.attributeValue(s, cluster.AttributeName); s.kind == string(cluster.KindCluster) && there {
@@ -158,7 +160,10 @@ func (w *formatter) canonicalOrder() []*stanza {
 			}
 		}
 	}
-	order := func(s *stanza) (group, of int) {
+	// order returns the sort key of a stanza: the position of its kind, and the
+	// rank of its cluster. Unknown kinds and unknown clusters come last. Group
+	// 0 is the cluster stanzas, which keep their order.
+	order := func(s *stanza) (group, clusterRank int) {
 		group = slices.Index(stanzaNames(), s.kind)
 		if group < 0 {
 			return len(stanzaNames()), 0
@@ -167,17 +172,17 @@ func (w *formatter) canonicalOrder() []*stanza {
 			return 0, 0
 		}
 		name, there := w.attributeValue(s, cluster.AttributeCluster)
-		of, known := rank[name]
+		clusterRank, known := rank[name]
 		if !there || !known {
-			of = len(rank)
+			clusterRank = len(rank)
 		}
-		return group, of
+		return group, clusterRank
 	}
 	sorted := slices.Clone(w.stanzas)
 	slices.SortStableFunc(sorted, func(a, b *stanza) int {
-		groupA, ofA := order(a)
-		groupB, ofB := order(b)
-		return cmp.Or(groupA-groupB, ofA-ofB)
+		groupA, rankA := order(a)
+		groupB, rankB := order(b)
+		return cmp.Or(groupA-groupB, rankA-rankB)
 	})
 	return sorted
 }
@@ -218,6 +223,8 @@ func (w *formatter) attributes(s *stanza) (sorted []formatAttribute, top, bottom
 				top = take(&pending)
 			}
 			name := w.word(i)
+			// Skip an attribute that a later line overrides. Its comments go
+			// with the next one.
 			if known != nil && w.attribute(s, name) != i {
 				continue
 			}
@@ -237,6 +244,8 @@ func (w *formatter) attributes(s *stanza) (sorted []formatAttribute, top, bottom
 	return sorted, top, pending.String()
 }
 
+// attributeRank returns the position of an attribute in the canonical order.
+// Unknown attributes come last.
 func attributeRank(known []string, name string) int {
 	if i := slices.Index(known, name); i >= 0 {
 		return i

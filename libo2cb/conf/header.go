@@ -62,6 +62,8 @@ func (t *tree) mergedStanza(s *stanza) (line int, kind string) {
 		return -1, ""
 	}
 	for n, i := range s.attributes[:min(len(s.attributes), shortStanza)] {
+		// Try to split before line i. The part above must be complete, line i
+		// must not fit it, and the part below must be a complete stanza too.
 		above, below := s.attributes[:n], s.attributes[n:]
 		if _, missing := t.countRequired(s.kind, above); missing > 0 || !t.conflicts(s.kind, above, i) {
 			continue
@@ -76,6 +78,8 @@ func (t *tree) mergedStanza(s *stanza) (line int, kind string) {
 
 func headerFix(kind string) string { return fmt.Sprintf("put the header %s: above it", kind) }
 
+// postponedFix is the fix for a finding that may be only a consequence of the
+// bad header on that line.
 func postponedFix(line int) string {
 	return fmt.Sprintf("first correct the header at line %d, then check again", line)
 }

@@ -15,6 +15,11 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
+// This file is the last phase of parsing. It turns the stanzas of the syntax
+// tree into clusters, and reports what is missing, misspelt or invalid. A
+// variable named at or i is usually an index into tree.lines, and is -1 if the
+// stanza lacks the attribute.
+
 // maxCNumber is the highest node number that the C loader accepts. o2cb_config.c of ocfs2-tools.
 const maxCNumber = math.MaxInt32 - 1
 
@@ -102,6 +107,8 @@ func (m *modeller) checkSpelling(s *stanza) {
 			continue // already reported as a syntax error
 		}
 		name := m.word(i)
+		// k is the attribute's index in known, or -1. was is the line that has
+		// set it before, or 0.
 		k, was := slices.Index(known, name), 0
 		if k >= 0 {
 			was, seen[k] = seen[k], m.lines[i].number
@@ -138,7 +145,7 @@ func (m *modeller) collectMembers(names []string) {
 		known[name] = true
 	}
 	for _, s := range m.stanzas {
-		of, isMember := m.members[s.kind]
+		byCluster, isMember := m.members[s.kind]
 		if !isMember {
 			continue
 		}
@@ -147,11 +154,11 @@ func (m *modeller) collectMembers(names []string) {
 		case at < 0:
 			// The C tools ignore such a stanza; the README calls the attribute required.
 			m.reportMissing(s, cluster.AttributeCluster, true)
-		case m.lines[at].valueless:
+		case m.lines[at].valueless: // already reported as a syntax error
 		case !known[m.value(at)]:
 			m.strays = append(m.strays, s)
 		default:
-			of[m.value(at)] = append(of[m.value(at)], s)
+			byCluster[m.value(at)] = append(byCluster[m.value(at)], s)
 		}
 	}
 }
@@ -236,7 +243,8 @@ func (r *clusterReader) node(i int, s *stanza) {
 	r.cluster.Nodes = append(r.cluster.Nodes, n)
 }
 
-// text reads a required attribute.
+// text reads a required attribute. If it is missing or has no value, text marks
+// the subject as already reported, and returns false.
 func (r *clusterReader) text(s *stanza, subject cluster.Subject) (string, bool) {
 	at := r.attribute(s, subject.Attribute)
 	switch {

@@ -18,6 +18,9 @@ import (
 //
 // A text that parses without findings is not converted, so it keeps the meaning that it has for the
 // C tools.
+//
+// A form is one kind of deviation, such as a value in quotes. The constants
+// below describe the forms of single lines.
 type plain struct {
 	name     string // of the file
 	lines    []string
@@ -73,11 +76,13 @@ func PlainFile(ctx context.Context, path string) error {
 // rewrite converts all lines except continuation lines. If a line is continued or contains a NUL
 // byte, only its attribute name is converted.
 func (p *plain) rewrite() {
+	// kind is that of the current stanza. continued means that the line above
+	// ends in a backslash.
 	kind, continued := "", false
 	for i, line := range p.lines {
 		continues := strings.HasSuffix(line, `\`) && !strings.HasPrefix(line, "#")
 		switch {
-		case continued:
+		case continued: // a part of the value above
 		case continues, strings.IndexByte(line, 0) >= 0:
 			p.respell(i, kind)
 		default:
@@ -204,29 +209,33 @@ func (p *plain) attribute(i int, kind string) {
 		}
 		return
 	}
+	// Split the line into its parts, from left to right: indent, the name as
+	// written, the sign (= or :), gap, value and comment. Leave the line alone
+	// unless it sets a known attribute.
 	code, comment := cutComment(line)
-	blanks := textfile.PlainBlanks(code)
-	sign := strings.IndexAny(blanks, "=:")
+	normalized := textfile.PlainBlanks(code)
+	sign := strings.IndexAny(normalized, "=:")
 	if sign < 0 {
 		return
 	}
-	left := strings.TrimLeft(blanks[:sign], " \t")
-	indent := blanks[:sign-len(left)]
+	left := strings.TrimLeft(normalized[:sign], " \t")
+	indent := normalized[:sign-len(left)]
 	written := strings.TrimRight(left, " \t")
 	name := plainName(written)
 	if !slices.Contains(attributeNames(kind), name) {
 		return
 	}
-	right := blanks[sign+1:]
+	right := normalized[sign+1:]
 	value := strings.Trim(right, " \t")
 	gap := right[:len(right)-len(strings.TrimLeft(right, " \t"))]
 	plainValue := p.value(i, name, value)
 
+	// Note each deviation, and then put the line together in plain form.
 	column := len(indent) + 1
-	if blanks != code {
+	if normalized != code {
 		p.forms.Note(i+1, column, formBlanks)
 	}
-	if indent == "" || name != written || blanks[sign] != '=' {
+	if indent == "" || name != written || normalized[sign] != '=' {
 		p.forms.Note(i+1, column, formName)
 	}
 	if comment != "" {

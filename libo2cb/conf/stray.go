@@ -27,6 +27,7 @@ func (m *modeller) placeStrays(heads []*stanza, names []string) {
 		m.reportMisnamed(names[0])
 		return
 	}
+	// Group the strays by the cluster that they name, in the order of the file.
 	var order []string
 	groups := map[string][]*stanza{}
 	for _, s := range m.strays {
@@ -133,6 +134,7 @@ func (m *modeller) soften(stanzas []*stanza, change func(*Finding)) {
 // dropAdopted removes the adopted strays from a cluster, because the C tools ignore them, and marks
 // their errors as permissible. Strays always follow the real members.
 func (m *modeller) dropAdopted(r *clusterReader) {
+	// own returns how many of the members are not adopted.
 	own := func(members []*stanza) int {
 		if i := slices.IndexFunc(members, func(s *stanza) bool { return m.adopted[s] }); i >= 0 {
 			return i
@@ -154,8 +156,8 @@ func (m *modeller) expectsNodes(s *stanza) bool {
 
 // memberless reports whether no stanza belongs to a cluster.
 func (m *modeller) memberless(name string) bool {
-	for _, of := range m.members {
-		if len(of[name]) > 0 {
+	for _, byCluster := range m.members {
+		if len(byCluster[name]) > 0 {
 			return false
 		}
 	}

@@ -56,8 +56,8 @@ type cScanner struct {
 	name     string // of the file
 	text     string
 	body     int // where the text ends for the C parser: its length, or the first NUL
-	at       int
-	number   int
+	at       int // the offset of the next byte
+	number   int // the line of that byte, from 1
 	findings Findings
 }
 

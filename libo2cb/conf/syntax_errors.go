@@ -10,6 +10,10 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
+// This file has the scanner's error paths. Each reports why the C parser would
+// refuse a line, sets the kind that the line was probably meant to have, and
+// skips to its end. In the switches, the most specific mistakes come first.
+
 // fixCR is the fix for a carriage return. A file that has one usually has one on every line.
 const fixCR = `convert the file to Unix line ends, for example with sed -i 's/\r$//'`
 
@@ -21,6 +25,8 @@ func (s *cScanner) badHead(l *line, colon int) {
 	rest, _, _ := strings.Cut(s.text[colon:s.body], "\n")
 	after := strings.TrimLeft(rest, " \t")
 	switch {
+	// rest is the line after its first word, and after is rest without leading
+	// blanks.
 	case strings.HasPrefix(after, "="):
 		s.report(l, l.start, CodeSyntaxAttribute, "an attribute that is not indented",
 			"a tab or spaces before "+textfile.Excerpt(word), "indent the line")

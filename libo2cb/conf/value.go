@@ -9,6 +9,10 @@ import (
 	"strings"
 )
 
+// This file converts between a value and its raw bytes in the file. The only
+// escape is a backslash before a newline, which continues the value on the next
+// line.
+
 // trailing is the white space that the C tools trim from the end of a value. They use GLib's
 // g_ascii_isspace, which excludes the vertical tab.
 const trailing = " \t\r\n\f"

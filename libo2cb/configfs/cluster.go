@@ -43,6 +43,7 @@ func (f *FS) Outline(name string) (*cluster.Cluster, error) {
 // kernel calls ocfs2_hb_ctl only once for each, so an error there would leave a heartbeat running.
 const readAttempts = 100
 
+// reasonVanished is the Reason of an Error after which read tries again.
 const reasonVanished = "it was removed while the cluster was being read"
 
 // read reads a cluster, and retries if a part of it is removed meanwhile. It calls nodes to read
@@ -84,7 +85,8 @@ func (f *FS) readOnce(name string, nodes func(*dir) ([]cluster.Node, error)) (*c
 	return c, nil
 }
 
-// vanished explains ENOENT and ENODEV met while a directory was being read.
+// vanished marks an ENOENT or ENODEV as caused by the removal of an object
+// during a read. It returns err, which may be nil.
 func vanished(err error) error {
 	if e, is := errors.AsType[*Error](err); is && (errors.Is(e.Err, unix.ENOENT) || errors.Is(e.Err, unix.ENODEV)) {
 		e.Reason, e.Mend = reasonVanished, "run the command again"

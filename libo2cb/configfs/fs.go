@@ -8,9 +8,16 @@
 //	c, err := fs.Cluster("web")
 //	err = fs.AddNode("web", cluster.Node{Name: "b", Number: 2, Address: addr, Port: 7777})
 //
-// If the kernel refuses a change, the error is an [*Error] with the operation, the path, the
-// value and the errno, and explains the errno. The kernel ignores some values without an error.
-// This package reads them back, and reports [ErrIgnored].
+// In configfs, mkdir creates a kernel object and rmdir destroys it. An
+// attribute is a file with one value of the object. The directory cluster/NAME
+// has a directory node/NODE for each node, and heartbeat/UUID for each region.
+// A region is a disk area to which a kernel thread writes this node's
+// heartbeats. The local node is this machine.
+//
+// If the kernel refuses a change, the error is an [*Error] with the operation,
+// the path, the value and the errno, and explains the errno. The kernel ignores
+// some values without an error. This package reads them back, and reports
+// [ErrIgnored].
 //
 // Do not use this package
 //   - to bring a cluster up or down: package plan knows the order of the steps;
@@ -58,6 +65,8 @@ func (f *FS) root() (*dir, error) {
 	return root, unavailable(err)
 }
 
+// unavailable explains an ENOENT for the mount point or the node manager's
+// directory. It returns nil for nil.
 func unavailable(err error) error {
 	return because(err, unix.ENOENT,
 		"configfs is not mounted there or the kernel's node manager is not loaded", "o2cb_ctl load")

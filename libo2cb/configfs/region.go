@@ -12,6 +12,14 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 )
 
+// A region is started in three steps: mkdir, writing the position of its area,
+// and writing a file descriptor to the attribute dev. The last write starts the
+// heartbeat thread, and returns when the region is steady, that is, when the
+// kernel has read it often enough to know which nodes are alive. The attribute
+// dev reads as "" before that write and after a failed start. The attribute pid
+// reads as "" if the kernel has no record of a thread. See thread.go for why a
+// region whose start failed is dangerous to remove.
+
 // StartRegion starts a heartbeat region in area a of the block device dev. The name is a volume's
 // UUID in upper-case hexadecimal digits. StartRegion returns when the region is steady. With the
 // kernel's heartbeat interval of 2 s, that takes about 10 s for the first region after loading, and
@@ -54,6 +62,9 @@ func (f *FS) StartRegion(clusterName, name string, a cluster.Area, dev *os.File)
 // CRC of the name, so EEXIST can also mean that two names have the same CRC
 // (o2hb_heartbeat_group_make_item in fs/ocfs2/cluster/heartbeat.c).
 func makeRegion(group *dir, name string) error {
+	// If mkdir fails with EEXIST and the attribute dev can be read, the region
+	// exists. If dev cannot be read, the region has just been removed, or the
+	// CRC collides.
 	err := group.mkdir(name)
 	for range 2 { // retry, in case a region of this name was just being removed
 		if _, readErr := group.read(name + "/dev"); readErr == nil || !errors.Is(err, unix.EEXIST) {
@@ -115,6 +126,8 @@ func dropRegion(group *dir, name string) error {
 	if err != nil {
 		return err
 	}
+	// A running region is safe to remove. So is one without an area, which
+	// never had a thread.
 	if device != "" || blocks == 0 {
 		return group.rmdir(name)
 	}
@@ -125,6 +138,8 @@ func dropRegion(group *dir, name string) error {
 	return dropUnfinished(group, name, pid)
 }
 
+// fillRegion writes the area and then the device of a new region. It blocks
+// until the region is steady.
 func fillRegion(group *dir, name string, a cluster.Area, dev *os.File) error {
 	d, err := group.sub(name)
 	if err != nil {

@@ -41,6 +41,8 @@ func withThreadPreempted(root, region, pid string, f func() error) error {
 	}
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
+	// Bind both threads to the first processor that this thread may use. In
+	// these system calls, PID 0 means the calling thread.
 	var oldAffinity unix.CPUSet
 	if unix.SchedGetaffinity(0, &oldAffinity) != nil {
 		return f()
@@ -57,6 +59,7 @@ func withThreadPreempted(root, region, pid string, f func() error) error {
 		}
 		break
 	}
+	// Even the lowest real-time priority runs before all ordinary threads.
 	if before, err := unix.SchedGetAttr(0, 0); err == nil {
 		realtime := unix.SchedAttr{Size: unix.SizeofSchedAttr, Policy: unix.SCHED_FIFO, Priority: 1}
 		if unix.SchedSetAttr(0, &realtime, 0) == nil {

@@ -124,6 +124,8 @@ func (c timingChange) apply(d *dir) error {
 	return e
 }
 
+// undoTiming restores the old values in reverse order, which keeps the
+// keepalive delay below the idle timeout.
 func undoTiming(d *dir, done []timingChange) error {
 	for _, c := range slices.Backward(done) {
 		if err := (timingChange{name: c.name, was: c.to, to: c.was}).apply(d); err != nil {
@@ -144,6 +146,8 @@ func timingChanges(d *dir, was, t cluster.Timing) ([]timingChange, error) {
 		{"keepalive_delay_ms", milliseconds(was.KeepaliveDelay), milliseconds(t.KeepaliveDelay)},
 	}
 	if t.IdleTimeout != 0 && t.IdleTimeout < was.IdleTimeout {
+		// The delay must stay below the timeout after each write. So a falling
+		// timeout is written after the delay, and a rising one before it.
 		network[0], network[1] = network[1], network[0]
 	}
 	all := append(network,
@@ -160,6 +164,7 @@ func timingChanges(d *dir, was, t cluster.Timing) ([]timingChange, error) {
 	}
 	var changes []timingChange
 	for _, c := range all {
+		// An empty or zero value means that t leaves the setting as it is.
 		if c.to != "" && c.to != "0" && c.to != c.was {
 			changes = append(changes, c)
 		}

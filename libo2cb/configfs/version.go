@@ -4,6 +4,9 @@ package configfs
 
 import "github.com/o2cb-go/o2cb/libo2cb/kernelfault"
 
+// This file tells from the kernel's version whether it has the faults that this
+// package works around.
+
 // host is the root directory from which the kernel's version and threads are read.
 const host = "/"
 

@@ -14,6 +14,11 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
+// Reading has two phases. Package tree parses TOML or JSON into a syntax tree
+// whose nodes know their lines. A binder then builds the clusters from that
+// tree, and reports each problem at the tree node that has it. In this file a
+// *tree.Node is a value in the text, and a cluster.Node is a machine.
+
 // Codes of the findings in a definition's text. Package cluster has the codes for its meaning.
 const (
 	CodeFileTooLarge                  = tree.CodeFileTooLarge // more than MaxSize bytes; nothing was read
@@ -74,6 +79,8 @@ const (
 	keyPort     = "port"
 )
 
+// definition reads the top-level table. The two lists that b.Table takes are
+// the known keys and the required keys.
 func (b *binder) definition(root *tree.Node) *Definition {
 	d := &Definition{}
 	root = b.Table("the definition", root, []string{keyVersion, keyClusters}, []string{keyClusters})
@@ -150,6 +157,8 @@ func nodeKey(attribute string) string {
 	return attribute
 }
 
+// node reads one node of a cluster. A missing number becomes -1, which is
+// invalid.
 func (b *binder) node(n *tree.Node) cluster.Node {
 	m := cluster.Node{
 		Name:   b.text(n, keyName),
@@ -157,6 +166,8 @@ func (b *binder) node(n *tree.Node) cluster.Node {
 		Port:   clampInt(valueOr(b.Number(n, keyPort), cluster.DefaultPort)),
 	}
 	text := b.text(n, keyAddress)
+	// Two other forms of an address are accepted with a warning: 10.0.0.1/24,
+	// and 10.0.0.1:7777 if that is the node's port.
 	address, err := netip.ParseAddr(text)
 	if network, prefixErr := netip.ParsePrefix(text); prefixErr == nil {
 		b.Note(n.Table[keyAddress], "an address with a prefix length")

@@ -19,6 +19,8 @@ func (e *examination) sendBuffers(context.Context) []Result {
 	if e.wanted == nil || len(e.wanted.Nodes) < 2 {
 		return nil
 	}
+	// raised maps each kernel parameter that is too low to the value that it
+	// should have.
 	raised := sysctl.ForSendBuffer(e.root)
 	var causes, fixes []string
 	for _, name := range slices.Sorted(maps.Keys(raised)) {
@@ -45,7 +47,10 @@ func (e *examination) sendBuffers(context.Context) []Result {
 	}}
 }
 
-// smallestSendBuffer looks at the node manager's sockets. It returns at most sysctl.SendBuffer.
+// smallestSendBuffer returns the size in bytes of the smallest send buffer
+// among the cluster's sockets in the kernel. It returns at most
+// sysctl.SendBuffer, the recommended size, which is also the result if the
+// sockets cannot be read.
 func (e *examination) smallestSendBuffer() int {
 	size := sysctl.SendBuffer
 	if e.root != "/" || !e.status.Online {

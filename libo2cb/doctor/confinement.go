@@ -13,6 +13,10 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb"
 )
 
+// With SELinux, the kernel's listening socket for the cluster has a security
+// label. Status.SocketLabel names the fault of that label, and is empty if it
+// has none.
+
 // confinement examines SELinux and AppArmor. See fault 22 in docs/kernel-faults.md.
 func (e *examination) confinement(ctx context.Context) []Result {
 	results := oldListener(e.status)
@@ -62,7 +66,8 @@ func (e *examination) confinement(ctx context.Context) []Result {
 	return results
 }
 
-// oldListener reports a socket that the next start of the cluster would label.
+// oldListener warns if the cluster's listening socket has a wrong SELinux label
+// that the next start of the cluster would correct.
 func oldListener(s libo2cb.Status) []Result {
 	if fault := lsm.ListenerFault(s.SocketLabel); fault == lsm.OldListener {
 		return []Result{{

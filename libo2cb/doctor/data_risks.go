@@ -60,6 +60,8 @@ func (e *examination) bootChecks(context.Context) (results []Result) {
 	return results
 }
 
+// unsafeOptions warns about each mount option that weakens the protection of
+// data.
 func unsafeOptions(m procfs.Mount) (results []Result) {
 	for _, o := range []struct{ name, effect string }{
 		{"localflocks", "two nodes can hold the same flock lock"},
@@ -82,6 +84,10 @@ func unsafeOptions(m procfs.Mount) (results []Result) {
 }
 
 // unsafeIO finds the processes that are exposed to faults 8, 14 and 15 of docs/kernel-faults.md.
+//
+// These are processes that write to a file on a volume with O_DIRECT, and
+// processes that read a mounted disk through the page cache. disks has the
+// paths in /dev of the mounted disks.
 func (e *examination) unsafeIO(ctx context.Context, mounts *procfs.Mounts, disks map[string]bool) (results []Result) {
 	// The check of guests examines each image, and accepts those that are fully allocated.
 	_, err := os.Stat(e.path("etc/libvirt/qemu"))
@@ -132,7 +138,9 @@ func (e *examination) unsafeIO(ctx context.Context, mounts *procfs.Mounts, disks
 	return results
 }
 
-// appendProcess lists a process with a file that it has open, unless path is empty. Any user can choose both names.
+// appendProcess lists a process with a file that it has open, unless path is
+// empty. After maxListed entries it adds "and more" once. It quotes the path
+// and the command, because any user can choose them.
 func appendProcess(list []string, p procfs.Program, path string) []string {
 	switch {
 	case path == "" || len(list) > maxListed:

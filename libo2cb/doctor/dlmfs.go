@@ -10,8 +10,10 @@ import (
 	"github.com/o2cb-go/o2cb/internal/shellword"
 )
 
-// openDLMFS reports a dlmfs that all users can enter, as fstab and the C tools mount it. Read access to a domain's
-// directory is enough to set the marks for which libo2dlm waits.
+// openDLMFS warns if all users can enter dlmfs, the file system of the
+// cluster's locks. That is how fstab and the C tools mount it. Read access to a
+// lock domain's directory is enough to set the marks for which libo2dlm waits,
+// so any user could block the programs that take locks.
 func (e *examination) openDLMFS() []Result {
 	mount := e.status.Stack.DLMFS
 	if mount == "" || e.root != "/" {

@@ -13,6 +13,19 @@
 //
 // It changes nothing.
 //
+// A check is a method of examination that returns results. It returns none if
+// it does not apply to this machine. The checks use these words:
+//   - A heartbeat is a write that a node makes to a shared disk every 2 s. A
+//     region is the disk area for these writes.
+//   - The dead time is how long a node may miss its heartbeats before the
+//     others declare it dead. A node that cannot write for that long resets
+//     itself.
+//   - Fencing keeps a failed node from writing. A fence device switches the
+//     node off. Storage fencing reserves the disks, so that they refuse its
+//     writes. With watchdog fencing, a node that is cut off resets itself
+//     within seconds.
+//   - The service is o2cb-fence, which does the fencing.
+//
 // Do not use it to decide whether a node may go online: Manager.Online refuses what cannot
 // work.
 package doctor
@@ -114,6 +127,8 @@ func Examine(ctx context.Context, o Options) (Report, error) {
 		libo2cb.ReadBeating(ctx, e.status.Cluster, e.Reader)
 	}
 	r := Report{Results: []Result{}}
+	// Some checks use what earlier ones have stored in e: configuration sets
+	// preview, wanted and settingsErrors, and nodes sets peers.
 	for _, check := range []func(context.Context) []Result{ // in the order in which to fix what they find
 		e.configuration, e.settings, e.permissions, e.kernel, e.confinement, e.afterPanic,
 		e.lastWords, e.running, e.mounts, e.heartbeat, e.stoppedHeartbeats, e.storage, e.fencing,
@@ -158,6 +173,7 @@ func (e *examination) text(rel string) string {
 	return text
 }
 
+// passed returns a result with the state OK.
 func passed(check, found string) Result { return Result{Check: check, State: OK, Found: found} }
 
 // orOK returns the results of a check. If there are none, it returns one OK result with the text found.

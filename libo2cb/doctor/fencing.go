@@ -18,6 +18,10 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 )
 
+// This file checks storage fencing. Each node registers a key with a shared
+// disk, and the disk is then reserved: it accepts writes only from nodes with a
+// key. To fence a dead node, the others remove its key.
+
 const (
 	fencingCheck = "fencing"
 	startFence   = "o2cb_ctl fence --start"
@@ -41,6 +45,8 @@ func (e *examination) fencing(context.Context) []Result {
 	}
 	results = append(results, storageFencing(f)...)
 	results = append(results, stoppedService(e.status)...)
+	// A disk is exposed if storage fencing is off and no reservation protects
+	// it. storageFencing has reported the disks with problems.
 	var protected []string
 	var exposed []fence.Disk
 	for _, d := range f.Disks {
@@ -150,6 +156,8 @@ func storageFencing(f fence.Report) []Result {
 	return results
 }
 
+// diskFencing returns the result for one disk. enabled is the setting
+// O2CB_STORAGE_FENCING.
 func diskFencing(d fence.Disk, enabled bool) Result {
 	device := "/dev/" + slices.Concat(d.Devices, []string{d.Name})[0] // the name of a multipath map is not in /dev
 	inspect := "o2cb_ctl fence --disk " + device
@@ -171,6 +179,8 @@ func diskFencing(d fence.Disk, enabled bool) Result {
 		}
 	}
 	switch {
+	// The first three cases are problems even while the setting is off. After
+	// the fourth, the setting is on and the disk is not protected.
 	case d.State == fence.Protected && d.Problem != "":
 		return result(Error, d.Name+" is reserved, but has a problem",
 			"check the paths to the disk; "+inspect+" shows its keys")
@@ -198,7 +208,8 @@ func diskFencing(d fence.Disk, enabled bool) Result {
 	return result(Warning, d.Name+" is not reserved yet", "wait some seconds, then type o2cb_ctl fence")
 }
 
-// fencedNodes returns the nodes that were fenced or are suspected.
+// fencedNodes returns a warning for each node that was fenced or is suspected.
+// A suspected node writes no heartbeat and answers no ping.
 func fencedNodes(f fence.Report) []Result {
 	var results []Result
 	for _, e := range f.Fenced {
@@ -259,7 +270,8 @@ func (e *examination) erasedByUpgrade(setting, effect string) []Result {
 	// The postinst script of Debian's ocfs2-tools rewrites /etc/default/o2cb with the variables that it knows.
 	path, _ := settings.Path(e.root)
 	if _, err := os.Stat(e.path("var/lib") + "/dpkg/info/ocfs2-tools.postinst"); err != nil || path != e.path("etc/default/o2cb") {
-		// Split, because lintian warns about the whole path.
+		// The script's path is written in two parts, because Debian's package
+		// checker lintian warns about the whole path.
 		return nil
 	}
 	return []Result{{

@@ -16,7 +16,8 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 )
 
-// configuration checks that cluster.conf is valid, and that this machine is one of its nodes.
+// configuration checks that cluster.conf is valid, and that this machine is one
+// of its nodes. If so, it sets e.preview and e.wanted for the later checks.
 func (e *examination) configuration(ctx context.Context) []Result {
 	const check = "configuration"
 	path := rootpath.Confine(e.root, cmp.Or(e.System.Config, e.path(libo2cb.DefaultConfig)))
@@ -39,6 +40,7 @@ func (e *examination) configuration(ctx context.Context) []Result {
 		e.settingsErrors = wrong.Findings
 		return results // the next check reports them
 	}
+	// The errors of cluster.conf are already among the results.
 	if _, is := errors.AsType[*conf.InvalidError](err); is {
 		return results
 	}
@@ -110,6 +112,8 @@ func (e *examination) settings(context.Context) []Result {
 		if f.Code == settings.CodeUnknownCluster && e.wanted == nil {
 			continue // without a configuration, every cluster name is unknown
 		}
+		// Inspect returns only warnings. A finding that has kept the
+		// configuration from being used is an error.
 		isSameFinding := func(r cluster.Finding) bool { return r.Code == f.Code && r.Line == f.Line }
 		if slices.ContainsFunc(e.settingsErrors, isSameFinding) {
 			f.Severity = cluster.SeverityError

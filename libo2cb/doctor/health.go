@@ -17,6 +17,9 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 )
 
+// This file derives results from a libo2cb.Status alone, without reading the
+// system. Both Problems and the checks of Examine use it.
+
 // Problems returns the problems of the running cluster and its volumes, worst first, followed by
 // the unknown results. It uses only the given status. It omits problems that matter only after the
 // next start, and possible kernel faults: [Examine] finds those.
@@ -92,6 +95,7 @@ func Worst(results []Result) State {
 	return worst
 }
 
+// interrupted warns about a change of the cluster that did not finish.
 func interrupted(s libo2cb.Status) []Result {
 	change := s.Interrupted
 	if change == nil {
@@ -133,6 +137,8 @@ func regionProblems(c *libo2cb.ClusterStatus) []Result {
 				Subject: r.Device,
 				Found:   fmt.Sprintf("%s on %s: %s", r.Name, r.Device, r.Problem),
 			})
+		// AgeMS is the age of this node's last heartbeat. It counts as late
+		// after a third of the dead time.
 		case r.AgeMS != nil && *r.AgeMS/1000 > int64(c.Timing.DeadTimeS)/3:
 			results = append(results, Result{
 				Check:   check,
@@ -159,9 +165,12 @@ func connections(s libo2cb.Status) []Result {
 	var connected, unknown []string
 	for _, n := range c.Nodes {
 		switch {
+		// The first matching case decides. The first three skip this node, and
+		// the nodes that other functions report. Live and Connected are nil if
+		// they are unknown.
 		case n.Local:
 		case slices.ContainsFunc(c.Regions, func(r libo2cb.RegionStatus) bool { return slices.Contains(r.OtherSectors, n.Number) }):
-			// See regionProblems.
+			// The node uses another sector size, which regionProblems reports.
 		case isFenced(f, n.Name) || slices.Contains(f.Suspects, n.Name): // see fencedNodes
 		case n.Live != nil && !*n.Live:
 			results = append(results, Result{
@@ -258,6 +267,8 @@ func peerResults(report libo2cb.PeerReport) []Result {
 			fix := "type clbuild on the node whose files are right, then o2cb_ctl apply on each node"
 			var differences []string
 			for _, d := range p.Differences {
+				// A difference with a path is about a mount, and gets its own
+				// result.
 				if d.Path != "" {
 					results = append(results, mountDifference(p.Name, d))
 					continue
@@ -276,6 +287,7 @@ func peerResults(report libo2cb.PeerReport) []Result {
 						" into the settings file of every node, then type o2cb_ctl apply on each"
 				}
 			}
+			// Only mounts differ, and they have been reported.
 			if differences == nil && len(p.Differences) > 0 {
 				continue
 			}

@@ -56,6 +56,7 @@ func probeNode(ctx context.Context, check string, from netip.Addr, n cluster.Nod
 	case err == nil:
 		_ = c.Close()
 		return passed(check, fmt.Sprintf("%s answers on %s", n.Name, to))
+	// A refusal is an answer, so the network works.
 	case errors.Is(err, unix.ECONNREFUSED):
 		return passed(check, fmt.Sprintf("%s is reachable, but no cluster is online on it, or its firewall refuses TCP port %d",
 			n.Name, n.Port))
@@ -72,10 +73,10 @@ func probeNode(ctx context.Context, check string, from netip.Addr, n cluster.Nod
 
 // dialCause returns the cause of a failed connection, without the operation and the addresses.
 func dialCause(err error) error {
-	if of, is := errors.AsType[*net.OpError](err); is {
-		err = of.Err
+	if opErr, is := errors.AsType[*net.OpError](err); is {
+		err = opErr.Err
 	}
-	if of, is := errors.AsType[net.Error](err); is && of.Timeout() {
+	if netErr, is := errors.AsType[net.Error](err); is && netErr.Timeout() {
 		return fmt.Errorf("no answer in %v", dialTimeout)
 	}
 	return err

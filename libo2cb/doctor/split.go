@@ -9,6 +9,12 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 )
 
+// In a network split, the kernel of a two-node cluster keeps the node with the
+// lower number and resets the other one. The witness, a part of clinit, can
+// change that. It tests the known connections, which are the addresses in
+// O2CB_KNOWN_CONNECTIONS, and resets its own node if that node's network has
+// failed.
+
 // networkSplit says which of two nodes survives if they lose each other and keep their disk. With more nodes, a single
 // node that is cut off never wins: o2quo_make_decision in fs/ocfs2/cluster/quorum.c.
 func (e *examination) networkSplit(context.Context) []Result {

@@ -53,13 +53,16 @@ type ioTimeout struct {
 	fix     string
 }
 
-// ioTimeouts returns the timeouts of a block device and of its underlying devices. Their fixes advise the value
-// safe, in seconds.
+// ioTimeouts returns the timeouts of a block device and of its underlying
+// devices. The argument safe is the number of seconds that their fixes
+// recommend.
 func (e *examination) ioTimeouts(device string, safe int) []ioTimeout {
 	if device == "" {
 		return nil
 	}
-	// .../host3/session1/target3:0:0/3:0:0:0/block/sdb/sdb1
+	// The device's path in sysfs shows the layers below it, such as
+	// .../host3/session1/target3:0:0/3:0:0:0/block/sdb/sdb1. The part before
+	// /block/ is the SCSI device, and a directory sessionN is an iSCSI session.
 	at, err := blockdev.ByName(e.root, device).Resolve()
 	if err != nil {
 		return nil

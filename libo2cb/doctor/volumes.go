@@ -31,6 +31,10 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
+// This file checks the volumes that are mounted or listed in fstab. A late
+// mount is a mount from fstab that is still pending after the boot, for example
+// because its disk is missing. It is made in the background.
+
 // diskCheckTimeout limits the checks of the disks. After a crash they can take minutes.
 const diskCheckTimeout = 20 * time.Second
 
@@ -96,6 +100,9 @@ func isNearlyFull(v libo2cb.VolumeStatus) bool {
 	return free+v.ReservedBytes < v.Bytes/20 || free < v.Bytes/200
 }
 
+// volumeResult describes the state of a volume. The result starts as the error
+// for a damaged volume, which the last two cases keep. The other cases replace
+// its state or its fix.
 func volumeResult(v libo2cb.VolumeStatus) Result {
 	r := Result{
 		Check:   "volumes",
@@ -166,6 +173,7 @@ func (e *examination) volumes(ctx context.Context) []Result {
 	for i, v := range e.status.Volumes {
 		results[i] = append([]Result{volumeResult(v)}, diskRisks(v)...)
 		if v.State == libo2cb.VolumeNotMounted && !v.Mounting {
+			// Each goroutine changes only its own element of results.
 			checks.Go(func() {
 				e.adviseMount(ctx, v, &results[i][0])
 				results[i] = append(e.mountObstacles(ctx, v), results[i]...)
@@ -264,6 +272,9 @@ func (e *examination) checkDisk(ctx context.Context, check, source, failure stri
 	return v, diskFailure(ctx, check, source, failure, err)
 }
 
+// diskFailure converts the error of a disk check to a result, or to none for
+// nil. A lack of permission or of time is Unknown, because it says nothing
+// about the disk.
 func diskFailure(ctx context.Context, check, what, failure string, err error) []Result {
 	switch {
 	case err == nil:

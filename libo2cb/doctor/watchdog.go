@@ -15,6 +15,11 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 )
 
+// With watchdog fencing, each node promises to reset itself within a timeout if
+// it loses both its disks and the network. The others can then fence it after
+// that timeout, instead of waiting for the dead time. A node is covered while
+// the others can rely on its promise. Promise.FenceAfter is then above 0.
+
 // watchdog checks watchdog fencing. It says nothing while the setting is off.
 func (e *examination) watchdog(context.Context) []Result {
 	f := e.status.Fencing

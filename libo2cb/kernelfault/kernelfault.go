@@ -9,8 +9,12 @@
 //		fmt.Println(fault.Effect, fault.Advice)
 //	}
 //
-// The table is faults.tsv. It has the version of mainline that fixes a fault, and the versions of
-// the stable series that took the same commit.
+// The table is faults.tsv. It has the version of mainline that fixes a fault,
+// and the versions of the stable series that took the same commit. Mainline
+// versions, such as 6.1, each begin a stable series, such as 6.1.x. A kernel
+// has a fault if it contains the commit that caused it and lacks the one that
+// fixes it. If its version does not settle both questions, the fault is not
+// certain.
 //
 // Do not use it to keep a node from starting: a distribution may have fixed a fault without changing the
 // kernel's version.
@@ -71,6 +75,8 @@ func Concerning(root string, concerns ...Concern) ([]Fault, error) {
 	case err != nil:
 		return nil, err
 	}
+	// Keep a fault if the caller has named its concern, or if it is both
+	// unavoidable and certain.
 	irrelevant := func(f Fault) bool {
 		unavoidable := f.concern == everyCluster || f.concern == bigEndian && cpu.IsBigEndian
 		return !slices.Contains(concerns, f.concern) && !(unavoidable && f.Certain)
@@ -171,8 +177,8 @@ type Fault struct {
 	Certain bool `json:"certain"`
 
 	concern Concern
-	from    commitVersions
-	fixed   commitVersions
+	from    commitVersions // of the commit that caused the fault
+	fixed   commitVersions // of the commit that fixes it
 }
 
 // commitVersions lists the first versions that have a commit, in mainline and in the stable series.
@@ -199,6 +205,9 @@ func (f Fault) String() string {
 
 func parseTable(text string) ([]Fault, error) {
 	var faults []Fault
+	// The first line is a header, so i+2 is the line number. The columns are:
+	// versions with the cause, versions with the fix, subsystem, concern,
+	// title, effect and advice.
 	for i, line := range strings.Split(strings.TrimSpace(text), "\n")[1:] {
 		cells := strings.Split(line, "\t")
 		if len(cells) != 7 {

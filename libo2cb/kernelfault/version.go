@@ -13,6 +13,10 @@ import (
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 )
 
+// Distributions number their kernels in their own ways. This file finds the
+// upstream stable version on which a kernel is based, because the table of
+// faults lists those.
+
 // Kernel identifies the version of a kernel.
 type Kernel struct {
 	Release string // as uname -r prints it
@@ -58,6 +62,9 @@ var (
 // content of /proc/version_signature, which only Ubuntu has.
 func Identify(release, version, signature string) (Kernel, error) {
 	k := Kernel{Release: release, Exact: true}
+	// By default the release begins with the upstream version. The first three
+	// cases find it elsewhere, and must come first, because such releases can
+	// match the last case too.
 	text := numbers().FindString(release)
 	switch {
 	case ubuntu().MatchString(signature):

@@ -46,12 +46,14 @@ func (t *Text) Gauge(name, help string) func(value float64, labels ...string) {
 	return t.metric("gauge", name, help)
 }
 
+// metric is like Gauge for any kind of metric, such as "counter".
 func (t *Text) metric(kind, name, help string) func(value float64, labels ...string) {
 	head := "# HELP " + name + " " + help + "\n# TYPE " + name + " " + kind + "\n"
 	return func(value float64, labels ...string) {
 		t.text.WriteString(head) // only before the first sample
 		head = ""
 		t.text.WriteString(name)
+		// Write {a="1",b="2"}, or nothing if there are no labels.
 		before, after := "{", ""
 		for i := 0; i < len(labels); i += 2 {
 			t.text.WriteString(before + labels[i] + `="` + escape(labels[i+1]) + `"`)
@@ -204,6 +206,7 @@ func (t *Text) fenceDevices(f fence.Report) {
 				states(boolValue(d.State == state), "node", d.Node, "state", string(state))
 			}
 		}
+		// The words never and dry-run yield 0.
 		seconds, _ := strconv.Atoi(f.FenceAfter)
 		t.Gauge("o2cb_fence_after_seconds",
 			"The silence after which this node switches another one off, or 0 if it does not.")(float64(seconds))

@@ -33,13 +33,15 @@ type Operation struct {
 	Load bool
 	// Settled passes Plan the cluster that [Runner.Settled] returns.
 	Settled bool
-	// Toward is the cluster that Plan leads to from any state. With it, Do plans again if a C
-	// program, which takes no lock, changes the kernel at the same time.
+	// Toward is the goal of the operation, if Plan leads to the same cluster
+	// from any state. Otherwise it is nil. If it is set, Do plans again when a
+	// C program, which takes no lock, changes the kernel at the same time.
 	Toward *cluster.Cluster
 	// Seen is a plan that the user has seen. If Plan returns another one, Do fails with
 	// [plan.ErrStale]. Nil accepts any plan.
 	Seen *plan.Plan
-	// Undo keeps Do from repairing an interrupted operation: Plan does it.
+	// Undo is set if the operation itself undoes an earlier one. Do then leaves
+	// the repair of an interrupted operation to Plan.
 	Undo bool
 }
 
@@ -69,6 +71,7 @@ func (r *Runner) Do(ctx context.Context, o *Operation) (Done, error) {
 	}
 	kernel, err := r.Kernel()
 	if errors.Is(err, stack.ErrNotMounted) && !o.Load {
+		// From here on, a nil kernel means that configfs is not mounted.
 		kernel, err = nil, nil
 	}
 	if err != nil {
@@ -122,6 +125,8 @@ func (r *Runner) planAndRun(ctx context.Context, kernel *configfs.FS, o *Operati
 		return nil, err
 	}
 	if o.Seen != nil && !samePlan(p, o.Seen) {
+		// The user may have seen only the steps that are possible while the
+		// cluster is online.
 		p = p.Live()
 		if !samePlan(p, o.Seen) {
 			return nil, fmt.Errorf("%w; o2cb_ctl plan shows the new one", plan.ErrStale)
@@ -133,7 +138,8 @@ func (r *Runner) planAndRun(ctx context.Context, kernel *configfs.FS, o *Operati
 	return p, nil
 }
 
-// dropRecord drops the record that undo uses.
+// dropRecord removes the record of the last operation, so that o2cb_ctl undo
+// has nothing to revert. A failure is only logged.
 func (r *Runner) dropRecord() {
 	journal, err := r.Journal()
 	if err == nil {
@@ -152,6 +158,10 @@ func samePlan(a, b *plan.Plan) bool {
 // completeNodeZero finishes the registration of node number 0 if a crash interrupted it just before
 // its number was written. Such a node reads like a complete one, so a plan cannot see the
 // difference.
+//
+// It returns the name of the node if the number was missing, and otherwise nil.
+// A node that steps have just added is complete. So is the local node, because
+// the kernel marks a node as local only after it has a number.
 func completeNodeZero(kernel *configfs.FS, want *cluster.Cluster, steps []plan.Step) ([]string, error) {
 	for _, n := range want.Nodes {
 		added := func(s plan.Step) bool { return s.Kind == plan.AddNode && s.Node.Name == n.Name }
@@ -198,8 +208,9 @@ func (e *NeedsOfflineError) Error() string {
 		e.Cluster, why, strings.Join(steps, "; "), fix)
 }
 
-// The C programs register clusters too, and take no lock. Both want the same cluster, so
-// this program continues from what the other one has done.
+// The C programs register clusters too, and take no lock. If one runs at the
+// same time, both programs want the same cluster. So Do pauses, and then
+// continues from the state that the other program has reached.
 const (
 	conflictAttempts = 20
 	conflictPause    = 50 * time.Millisecond
@@ -209,6 +220,7 @@ const (
 // retryOnConflict runs an operation and returns the plan that it carried out. If another program
 // changes the cluster at the same time, and the operation has a goal, it plans again.
 func (r *Runner) retryOnConflict(ctx context.Context, kernel *configfs.FS, o *Operation) (*plan.Plan, error) {
+	// taken collects the steps of failed attempts that are still in effect.
 	var taken []plan.Step
 	for attempt := 1; ; attempt++ {
 		p, err := r.planAndRun(ctx, kernel, o)
@@ -251,8 +263,10 @@ func readFinished(ctx context.Context, kernel plan.Reader, want *cluster.Cluster
 	}
 }
 
-// unfinished reports whether a node is partly registered: it differs from the wanted node only in
-// attributes that are still unset.
+// unfinished reports whether have contains a partly registered node. Such a
+// node differs from the wanted node only in attributes that are still unset.
+// The kernel shows an unset port or number as 0, and an unset address as
+// 0.0.0.0.
 func unfinished(have, want *cluster.Cluster) bool {
 	return slices.ContainsFunc(have.Nodes, func(n cluster.Node) bool {
 		w := want.Node(n.Name)

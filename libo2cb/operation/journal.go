@@ -22,6 +22,11 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
+// This file keeps the kernel and the configuration file in agreement across
+// failures and crashes. An operation has four phases: write the journal entry,
+// take the steps, commit the file, and end the entry. An entry that is still
+// there while no process holds the lock belongs to an interrupted operation.
+
 // journalFile is the journal of an operation that changes the kernel's cluster. Like the cluster,
 // it does not survive a reboot.
 const journalFile = "run/o2cb/journal"
@@ -50,8 +55,11 @@ func (r *Runner) run(ctx context.Context, kernel *configfs.FS, o *Operation, p *
 	}
 	switch {
 	case p.Empty() && (o.Commit != nil || kernel == nil):
+		// The kernel needs no change, but the file may.
 		return o.finish()
 	case p.Empty():
+		// The kernel is already as desired, so the records of failed and
+		// interrupted operations are obsolete.
 		return errors.Join(journal.ClearFailure(), journal.End())
 	case kernel == nil: // the stack has just been unloaded
 		return stack.ErrNotMounted
@@ -87,7 +95,7 @@ func (r *Runner) run(ctx context.Context, kernel *configfs.FS, o *Operation, p *
 	return r.end(journal, o, err)
 }
 
-// finish calls Commit.
+// finish calls Commit, if the operation has one.
 func (o *Operation) finish() error {
 	if o.Commit == nil {
 		return nil
@@ -104,8 +112,8 @@ func (r *Runner) takeSteps(ctx context.Context, journal *plan.Journal, kernel *c
 		// the kernel itself refuses a number, an address or a local node that is taken.
 		k.known = p.Have
 	}
-	logger, plain := r.Log.(*logrus.Logger)
-	verbose := !plain || logger.IsLevelEnabled(logrus.DebugLevel)
+	logger, isLogger := r.Log.(*logrus.Logger)
+	verbose := !isLogger || logger.IsLevelEnabled(logrus.DebugLevel)
 	return plan.Apply(ctx, k, p, func(e plan.Event) error {
 		if verbose { // an entry is expensive even if it is not printed
 			r.Log.WithField("phase", e.Phase).Debug(e.Step)
@@ -132,10 +140,16 @@ func (r *Runner) rollBack(ctx context.Context, kernel *configfs.FS, p *plan.Plan
 	return why
 }
 
-// end closes the journal entry of an operation. If steps could not be undone, the entry stays for
-// the next run. After a success, undo uses it, except if the operation also changed a file, which
-// undo would not change back. An error here is only logged: the entry already says that the
-// operation succeeded.
+// end closes the journal entry of an operation whose result is err, and returns
+// that result.
+//   - If steps could not be undone, the entry stays for the next run.
+//   - After any other failure, the entry is removed.
+//   - After a success, the entry is kept for o2cb_ctl undo. The exception is an
+//     operation that also changed a file, which undo would not change back.
+//     Only its name, PID and time are recorded.
+//
+// After a success, a failure to update the records is only logged: the entry
+// already says that the operation succeeded.
 func (r *Runner) end(journal *plan.Journal, o *Operation, err error) error {
 	var e *plan.ApplyError
 	switch {
@@ -151,6 +165,8 @@ func (r *Runner) end(journal *plan.Journal, o *Operation, err error) error {
 	if o.Commit == nil {
 		err = errors.Join(journal.ClearFailure(), journal.ClearFiled(), journal.Keep())
 	} else {
+		// Despite its name, a plan.Failure also identifies an operation whose
+		// steps are not kept.
 		done := plan.Failure{Operation: o.Name, PID: os.Getpid(), Time: time.Now()}
 		err = errors.Join(journal.ClearFailure(), journal.Forget(), journal.NoteFiled(done), journal.End())
 	}
@@ -198,6 +214,8 @@ func (r *Runner) Interrupted() (*plan.Interrupted, error) {
 	if i, err = journal.Read(); i == nil || err != nil || !i.AllStand() {
 		return i, err
 	}
+	// All steps were taken. The operation is complete unless its file still
+	// lacks the change.
 	if i.Commit == nil || Committed(i.Entry) {
 		return nil, nil
 	}
@@ -225,8 +243,10 @@ func (r *Runner) recover(ctx context.Context, kernel *configfs.FS) (*plan.Interr
 		return nil, err
 	case i.Commit == nil && i.AllStand():
 		return nil, nil // finished; only the journal was not closed
+	// Some steps were taken, but no file has to agree with them.
 	case i.Commit == nil:
 		return i, nil
+	// The file was saved too, so the operation is complete.
 	case Committed(i.Entry):
 		return nil, journal.End()
 	}
@@ -268,8 +288,10 @@ func inFile(c *cluster.Cluster, s plan.Step) bool {
 	case plan.RemoveNode:
 		return c == nil || c.Node(s.Node.Name) == nil
 	case plan.StartRegions:
+		// The file lists all of the step's regions.
 		return c != nil && len(cluster.WithoutRegions(c.Regions, s.Regions)) == len(c.Regions)-len(s.Regions)
 	case plan.StopRegions:
+		// The file lists none of them.
 		return c == nil || len(cluster.WithoutRegions(c.Regions, s.Regions)) == len(c.Regions)
 	}
 	return true // the file does not have mode and timing, or they go with the cluster

@@ -23,7 +23,8 @@ type kernelWithRegions struct {
 
 var _ plan.Kernel = (*kernelWithRegions)(nil)
 
-// Close closes the directory that AddNode keeps open.
+// Close closes the directory that AddNode keeps open. k stays usable, because
+// AddNode opens the directory again.
 func (k *kernelWithRegions) Close() {
 	if k.nodes != nil {
 		k.nodes.Close()
@@ -42,6 +43,7 @@ func (k *kernelWithRegions) Cluster(name string) (*cluster.Cluster, error) {
 	if k.known == nil {
 		return k.FS.Cluster(name)
 	}
+	// Outline returns the nodes sorted by name, without their attributes.
 	c, err := k.Outline(name)
 	if err != nil {
 		return nil, err

@@ -1,9 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package operation carries out every change of the kernel's cluster. [Runner.Do] excludes other
-// changes, recovers an interrupted one, and asks the caller for a plan. It takes the steps, and
-// undoes them if one fails. Each operation is recorded in a journal under /run before its first
-// step, so a process can be killed at any moment and the next one continues.
+// Package operation carries out every change of the kernel's cluster, which is
+// the cluster that is registered in configfs. [Runner.Do] excludes other
+// changes, recovers an interrupted one, and asks the caller for a plan. It
+// takes the steps, and undoes them if one fails. Each operation is recorded in
+// a journal under /run before its first step, so a process can be killed at any
+// moment and the next one continues.
+//
+// The package uses these words:
+//   - A plan is a list of steps from package plan, such as "add node b".
+//   - The commit of an operation saves the same change in the configuration
+//     file, after the last step.
+//   - A region is a disk area to which the nodes write heartbeats. In local
+//     mode each mounted volume has one. In global mode the cluster has a fixed
+//     list.
+//   - The stack is the kernel modules and pseudo file systems that a cluster
+//     needs.
+//   - The C programs are those of ocfs2-tools. They change configfs too, and do
+//     not take this package's lock.
 //
 // This package exists for the product itself. Other programs should start at package libo2cb.
 //

@@ -5,11 +5,20 @@
 //
 // This package exists for the product itself. Other programs should start at package libo2cb.
 //
-// Every node joins the lock domain [DomainName] on dlmfs and keeps four locks in it. The value block
-// of "node-N" is the [Record] of node N. "fencing-N" holds its fencing settings, and "mounts-N"
-// its mounts. Node N caches
-// the lock "here-N" as long as it is in the domain. A non-blocking request detects that, and the
-// record of a node that has left is ignored.
+// A lock domain is a named set of cluster locks, and dlmfs shows it as a
+// directory with one file for each lock. Each lock has a value block of 64
+// bytes that all nodes can read. A node publishes data by writing it to a value
+// block.
+//
+// Every node joins the lock domain [DomainName] and keeps four locks in it. For
+// node N:
+//   - "node-N" holds its [Record].
+//   - "fencing-N" holds its fencing settings.
+//   - "mounts-N" holds its mounts.
+//   - "here-N" is its presence lock. Node N caches this lock as long as it is
+//     in the domain: its kernel keeps the lock although no process has it open.
+//     A non-blocking request detects that, and the record of a node that has
+//     left is ignored.
 //
 // All requests are exclusive, because nodes that mix shared and exclusive requests can deadlock in
 // the kernel (seen on Linux 6.1).

@@ -121,12 +121,15 @@ func (d *domain) fetch(lock string) ([]byte, error) {
 func (d *domain) isPresent(node int) (bool, error) {
 	lock := presenceLock(node)
 	fd, err := d.open(lock, unix.O_NONBLOCK)
+	// dlmfs reports a refused non-blocking request as ETXTBSY.
 	if errors.Is(err, unix.ETXTBSY) {
 		return true, d.unlink(lock)
 	}
 	if err != nil {
 		return false, err
 	}
+	// The request was granted, so the node is absent. Unlink the lock, because
+	// a copy cached here would make that node look present to the others.
 	return false, errors.Join(unix.Close(fd), d.unlink(lock))
 }
 

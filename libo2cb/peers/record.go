@@ -133,6 +133,8 @@ func Decode(block []byte) (Record, error) {
 	if isUnknownMode || fence >= len(fenceMethods()) || block[atNode] > cluster.MaxNodeNumber {
 		return r, ErrDamaged
 	}
+	// number returns the i-th timing value, in the order in which Encode writes
+	// them.
 	number := func(i int) int64 { return int64(binary.BigEndian.Uint32(block[atTiming+4*i:])) }
 	milliseconds := func(i int) time.Duration { return time.Duration(number(i)) * time.Millisecond }
 	r.Node = int(block[atNode])

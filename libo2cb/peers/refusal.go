@@ -51,6 +51,9 @@ func Refusals(log []LogLine) []Refusal {
 		if len(line.Text) > maxLine {
 			continue
 		}
+		// A connection cancels the node's earlier refusals to connect. A join
+		// cancels the refusals to join. A new refusal replaces an older one for
+		// the same node and setting.
 		if node, ok := numberIn(p.connected, line.Text); ok {
 			drop(func(r Refusal) bool { return r.Node == node && !r.Connected })
 		} else if node, ok := numberIn(p.admitted, line.Text); ok {
@@ -98,6 +101,8 @@ var compile = sync.OnceValue(func() patterns {
 // refusal parses a line, and reports whether it describes a refusal.
 func (p patterns) refusal(line string) (Refusal, bool) {
 	if m := p.handshake.FindStringSubmatch(line); m != nil {
+		// Groups: 1 the message, 2 the node, 3 the setting, 4 its value there,
+		// 5 its value here.
 		r := Refusal{Node: number(m[2]), Text: m[1], Theirs: m[4], Own: m[5]}
 		switch m[3] {
 		case "network idle timeout":
@@ -112,6 +117,8 @@ func (p patterns) refusal(line string) (Refusal, bool) {
 		return r, true
 	}
 	if m := p.deadCount.FindStringSubmatch(line); m != nil { // from the node's heartbeat block
+		// Groups: 1 the message, 2 the node, 3 the milliseconds there, 4 the
+		// milliseconds here.
 		return Refusal{Node: number(m[2]), Setting: string(cluster.DeadThreshold), Text: m[1],
 			Own: strconv.Itoa(number(m[4]) / beatMS), Theirs: strconv.Itoa(number(m[3]) / beatMS)}, true
 	}
@@ -119,6 +126,8 @@ func (p patterns) refusal(line string) (Refusal, bool) {
 		return Refusal{Node: number(m[2]), Text: m[1]}, true
 	}
 	if m := p.joiner.FindStringSubmatch(line); m != nil { // another node wants to join a domain
+		// Groups: 1 the message, 2 "Node", "Region" or nothing, 3 the joining
+		// node.
 		r := Refusal{Node: number(m[3]), Text: m[1], Connected: true}
 		switch {
 		case m[2] == "Node":
@@ -131,6 +140,7 @@ func (p patterns) refusal(line string) (Refusal, bool) {
 		return r, r.Setting != ""
 	}
 	if m := p.mismatch.FindStringSubmatch(line); m != nil { // another node did not let this one join
+		// Groups: 1 "node" or "Region", 2 the node that refused.
 		if m[1] == "node" {
 			return Refusal{
 				Node:      number(m[2]),

@@ -44,6 +44,7 @@ func (p *Plan) Consider(c Circumstances) {
 	if c.Connected != nil && len(p.Have.Regions) > 0 {
 		p.considerPeers(c.Connected)
 	}
+	// left is the number of regions that run after each step.
 	left := len(p.Have.Regions)
 	for i := range p.Steps {
 		switch s := &p.Steps[i]; s.Kind {
@@ -59,7 +60,12 @@ func (p *Plan) Consider(c Circumstances) {
 	}
 }
 
+// considerPeers corrects the labels that depend on which other nodes are
+// connected.
 func (p *Plan) considerPeers(connected func(n cluster.Node) bool) {
+	// kept lists the nodes that the plan removes, but that have to stay because
+	// they are connected. It is complete before the first AddNode, because
+	// removals come first.
 	var kept []cluster.Node
 	anyLive := slices.ContainsFunc(p.Have.Nodes, func(n cluster.Node) bool { return !n.Local && connected(n) })
 	for i := range p.Steps {
@@ -68,6 +74,8 @@ func (p *Plan) considerPeers(connected func(n cluster.Node) bool) {
 		removesPeer := s.Kind == RemoveNode && s.Label == Live && !s.Node.Local
 		switch {
 		case setsNetworkTiming && s.Label == NeedsOffline && !anyLive:
+			// The kernel refuses network timeouts only while a peer is
+			// connected.
 			s.Label, s.Needs = Live, ""
 		case removesPeer && connected(*s.Node):
 			kept = append(kept, *s.Node)
@@ -78,6 +86,8 @@ func (p *Plan) considerPeers(connected func(n cluster.Node) bool) {
 	}
 }
 
+// conflicts reports whether n has the name, number or address of a node in
+// kept.
 func conflicts(n cluster.Node, kept []cluster.Node) bool {
 	return slices.ContainsFunc(kept, func(k cluster.Node) bool {
 		return n.Name == k.Name || n.Number == k.Number || n.Address == k.Address
@@ -92,4 +102,5 @@ func (s Step) AllNodes() bool {
 	return s.Kind == SetMode
 }
 
+// need marks the step as impossible until n is met.
 func (s *Step) need(n Need) { s.Label, s.Needs = NeedsOffline, n }

@@ -46,21 +46,23 @@ func compare(
 	k Reader,
 	read func(name string) (*cluster.Cluster, error),
 	want *cluster.Cluster,
-	same func(is, want *cluster.Cluster) bool,
+	same func(actual, want *cluster.Cluster) bool,
 	mismatch error,
 ) error {
-	is, err := readWith(k, read)
+	actual, err := readWith(k, read)
 	if err != nil {
 		return fmt.Errorf("reading the cluster back: %w", err)
 	}
-	if !same(is, want) {
-		return fmt.Errorf("%w: it has %s, not %s", mismatch, describe(is), describe(want))
+	if !same(actual, want) {
+		return fmt.Errorf("%w: it has %s, not %s", mismatch, describe(actual), describe(want))
 	}
 	return nil
 }
 
-// equal returns the function that compares clusters for p.
-func (p *Plan) equal() func(is, want *cluster.Cluster) bool {
+// equal returns the function that compares clusters for p. Regions can start or
+// stop at any time, so they count only if p changes them or removes the
+// cluster.
+func (p *Plan) equal() func(actual, want *cluster.Cluster) bool {
 	touchesRegions := slices.ContainsFunc(p.Steps, func(s Step) bool {
 		return s.Kind == StartRegions || s.Kind == StopRegions
 	})
@@ -73,27 +75,29 @@ func (p *Plan) equal() func(is, want *cluster.Cluster) bool {
 // Equal reports whether two clusters are the same to the kernel. It ignores the order of nodes and
 // regions, and settings that want leaves unset. It compares regions only in global mode, because in
 // local mode they come and go with mounts.
-func Equal(is, want *cluster.Cluster) bool {
+func Equal(actual, want *cluster.Cluster) bool {
 	if want != nil && want.Mode() != cluster.GlobalHeartbeat {
-		return equalButRegions(is, want)
+		return equalButRegions(actual, want)
 	}
-	return equalWithRegions(is, want)
+	return equalWithRegions(actual, want)
 }
 
-func equalWithRegions(is, want *cluster.Cluster) bool {
-	return equalButRegions(is, want) &&
-		(is == nil || slices.Equal(cluster.RegionNames(is.Regions), cluster.RegionNames(want.Regions)))
+func equalWithRegions(actual, want *cluster.Cluster) bool {
+	return equalButRegions(actual, want) &&
+		(actual == nil || slices.Equal(cluster.RegionNames(actual.Regions), cluster.RegionNames(want.Regions)))
 }
 
-func equalButRegions(is, want *cluster.Cluster) bool {
-	if is == nil || want == nil {
-		return is == want
+// equalButRegions compares the name, the mode, the nodes, and the timing
+// settings that want specifies. A nil cluster is equal only to nil.
+func equalButRegions(actual, want *cluster.Cluster) bool {
+	if actual == nil || want == nil {
+		return actual == want
 	}
-	if is.Name != want.Name || is.Mode() != want.Mode() {
+	if actual.Name != want.Name || actual.Mode() != want.Mode() {
 		return false
 	}
-	sameTiming := want.Timing.Or(is.Timing) == is.Timing
-	return sameTiming && len(is.Nodes) == len(want.Nodes) && len(without(is.Nodes, want.Nodes)) == 0
+	sameTiming := want.Timing.Or(actual.Timing) == actual.Timing
+	return sameTiming && len(actual.Nodes) == len(want.Nodes) && len(without(actual.Nodes, want.Nodes)) == 0
 }
 
 // describe prints a cluster in one line.

@@ -7,9 +7,15 @@
 //	if p.Empty() { … nothing to do … }
 //	err = plan.Apply(ctx, kernel, p, nil)
 //
-// The package orders the steps and reads no configuration files. It reaches packages configfs and
-// heartbeat through an interface. A [Journal] records the progress of an Apply on disk, so that the
-// next process can recover after a crash.
+// The kernel's cluster is the one that is registered in configfs. It has nodes,
+// of which the local node is this machine, and regions, which are the disk
+// areas to which the nodes write heartbeats. A step is live if the kernel
+// accepts it while a region runs. Any other step needs the cluster offline.
+//
+// The package orders the steps and reads no configuration files. It reaches
+// packages configfs and heartbeat through an interface. A [Journal] records the
+// progress of an Apply on disk, so that the next process can recover after a
+// crash.
 //
 // Do not use this package
 //   - for modules or mounts: package stack handles them;
@@ -54,6 +60,9 @@ func (p *Plan) Live() *Plan {
 	if len(p.Offline()) == 0 {
 		return p
 	}
+	// staying names the nodes whose steps are left out. A node that stays keeps
+	// its number and address, which can block another node. So repeat until no
+	// node is blocked.
 	var staying []string
 	for {
 		live, blocked := p.liveWithout(staying)
@@ -135,14 +144,14 @@ func Between(have, want *cluster.Cluster) (*Plan, error) {
 		p.add(Step{Kind: CreateCluster}, Live)
 		p.add(Step{Kind: SetMode, Mode: p.Want.Mode()}, Live)
 	}
-	alive := len(from.Regions) > 0
+	heartbeatRuns := len(from.Regions) > 0
 	if have != nil && have.Mode() != want.Mode() {
-		p.add(Step{Kind: SetMode, Mode: want.Mode(), Was: have.Mode()}, label(alive))
+		p.add(Step{Kind: SetMode, Mode: want.Mode(), Was: have.Mode()}, label(heartbeatRuns))
 	}
-	p.addTiming(from, alive)
-	p.addNodes(from, alive)
+	p.addTiming(from, heartbeatRuns)
+	p.addNodes(from, heartbeatRuns)
 	// Regions of the other mode cannot start or stop before the mode changes.
-	p.addRegions(from, label(alive && from.Mode() != want.Mode()))
+	p.addRegions(from, label(heartbeatRuns && from.Mode() != want.Mode()))
 	return p, nil
 }
 
@@ -200,13 +209,13 @@ func (p *Plan) add(s Step, l Label) {
 // at any time. The other has those that need the cluster offline: the kernel refuses network
 // timeouts while a peer is connected, and ignores the threshold while a heartbeat runs. The groups
 // are not split further, because the kernel accepts some values only in a certain order.
-func (p *Plan) addTiming(from *cluster.Cluster, alive bool) {
+func (p *Plan) addTiming(from *cluster.Cluster, heartbeatRuns bool) {
 	steps := map[Label]*Step{}
 	for _, s := range cluster.TimingSettings() {
 		if p.Want.Timing.Get(s) == from.Timing.Get(s) {
 			continue
 		}
-		l := label(alive && s != cluster.ReconnectDelay && s != cluster.FenceMethod)
+		l := label(heartbeatRuns && s != cluster.ReconnectDelay && s != cluster.FenceMethod)
 		if steps[l] == nil {
 			steps[l] = &Step{Kind: SetTiming}
 		}
@@ -222,14 +231,14 @@ func (p *Plan) addTiming(from *cluster.Cluster, alive bool) {
 
 // addNodes adds the steps that remove and add nodes. The kernel refuses to remove or add the local
 // node while another one is alive.
-func (p *Plan) addNodes(from *cluster.Cluster, alive bool) {
+func (p *Plan) addNodes(from *cluster.Cluster, heartbeatRuns bool) {
 	for _, n := range localLast(without(from.Nodes, p.Want.Nodes)) {
-		p.add(Step{Kind: RemoveNode, Node: &n}, label(alive && n.Local))
+		p.add(Step{Kind: RemoveNode, Node: &n}, label(heartbeatRuns && n.Local))
 	}
 	added := localLast(without(p.Want.Nodes, from.Nodes))
 	p.Steps = slices.Grow(p.Steps, len(added))
 	for _, n := range added {
-		p.add(Step{Kind: AddNode, Node: &n}, label(alive && n.Local))
+		p.add(Step{Kind: AddNode, Node: &n}, label(heartbeatRuns && n.Local))
 	}
 }
 
@@ -261,6 +270,7 @@ func wanted(want, have *cluster.Cluster) *cluster.Cluster {
 	return &w
 }
 
+// label returns NeedsOffline or Live.
 func label(needsOffline bool) Label {
 	if needsOffline {
 		return NeedsOffline

@@ -62,6 +62,7 @@ type Step struct {
 func (s Step) check() error {
 	missing := false
 	switch s.Kind {
+	// The first three kinds need only the cluster's name.
 	case CreateCluster, RemoveCluster, SetTiming:
 	case SetMode:
 		missing = s.Mode == ""
@@ -101,12 +102,14 @@ func (s Step) String() string {
 	return string(s.Kind)
 }
 
+// timingText describes the settings that are set in t, with their old values if
+// was has them.
 func timingText(t, was cluster.Timing) string {
 	var parts []string
 	for _, setting := range cluster.TimingSettings() {
 		to, from := t.Get(setting), was.Get(setting)
 		switch {
-		case to == "":
+		case to == "": // not set
 		case from == "":
 			parts = append(parts, fmt.Sprintf("%s to %s", setting, to))
 		default:
@@ -208,6 +211,8 @@ func (s Step) remaining(have *cluster.Cluster) Step {
 	}
 	if there && (s.Kind == StartRegions || s.Kind == StopRegions) {
 		running := cluster.RegionNames(have.Regions)
+		// A start drops the regions that run already, and a stop those that do
+		// not run.
 		s.Regions = slices.DeleteFunc(slices.Clone(s.Regions), func(name string) bool {
 			return slices.Contains(running, name) == (s.Kind == StartRegions)
 		})

@@ -34,7 +34,8 @@ import (
 // Now resets this machine without stopping programs or writing data. It only writes the reason to
 // the kernel's log, which pstore may preserve. Now returns only if the kernel refuses.
 func Now(why string) {
-	// 10 is the facility user with the level crit.
+	// The prefix <10> is the syslog priority: the facility user (8) plus the
+	// level crit (2).
 	if log, err := os.OpenFile("/dev/kmsg", os.O_WRONLY, 0); err == nil {
 		_, _ = log.WriteString("<10>o2cb: " + logtext.Resets.With(short(why)) + "\n") // the reset matters more
 		_ = log.Close()
@@ -42,6 +43,7 @@ func Now(why string) {
 	// reboot(2) waits until each driver has shut down its device: a disk that hangs would keep this
 	// machine alive. The kernel's own fencing does not wait either (emergency_restart).
 	if trigger, err := os.OpenFile("/proc/sysrq-trigger", os.O_WRONLY, 0); err == nil {
+		// The SysRq key b reboots immediately.
 		_, _ = trigger.WriteString("b")
 		_ = trigger.Close()
 	}

@@ -72,6 +72,8 @@ func (a Answers) Or(other Answers) Answers {
 func (a Answers) Changes() []Change {
 	var changes []Change
 	for _, each := range a.all() {
+		// to points to a field, which is nil if there is no answer. The answers
+		// 0 and NoCluster become the empty value, which selects the default.
 		value, answered := "", false
 		switch to := each.to.(type) {
 		case **bool:
@@ -131,6 +133,9 @@ func ReadAnswers(name string, text []byte) (Answers, Findings) {
 		if value == nil {
 			continue
 		}
+		// These two variables take words as well as numbers, so their fields
+		// are strings. Accept TOML's numbers for both, and its booleans for
+		// WatchdogFencing.
 		if seconds, is := value.Value.(int64); is && (each.variable == FenceAfter || each.variable == WatchdogFencing) {
 			value.Value = strconv.FormatInt(seconds, 10)
 		} else if on, is := value.Value.(bool); is && each.variable == WatchdogFencing {
@@ -147,6 +152,7 @@ func ReadAnswers(name string, text []byte) (Answers, Findings) {
 		case **int64:
 			*to = r.Number(root, key)
 		}
+		// Check the answer that was just read.
 		for _, c := range answers.Changes() {
 			if refused, is := errors.AsType[*ChangeError](c.Check()); is && c.Variable == each.variable {
 				r.Report(value, tree.Fault(CodeAnswer, refused.Found, refused.Expected, refused.Mend))

@@ -50,6 +50,7 @@ func (c Change) Check() error {
 		refused.Mend = "correct the value"
 		return refused
 	}
+	// Check the value by parsing a file with only this assignment.
 	_, findings := Parse(c.Variable, []byte(c.Variable+"="+word))
 	for _, f := range findings {
 		if refusesChange(f) {
@@ -92,6 +93,7 @@ func (c Change) apply(text string) (after, was string, err error) {
 		return "", "", err
 	}
 	if set {
+		// Replace only the value, and keep the rest of its line.
 		line, start := &lines[a.line-1], a.column-1
 		*line = (*line)[:start] + word + (*line)[start+len(a.raw):]
 		return strings.Join(lines, "\n"), a.value, nil
@@ -142,6 +144,7 @@ func (r *reader) insertionIndex(variable string, lines []string) int {
 	all := variables()
 	for _, before := range slices.Backward(all[:slices.Index(all, variable)]) {
 		if a, set := r.lastAssignment(before); set {
+			// Line numbers count from 1, so this is the index after that line.
 			return a.line
 		}
 	}
@@ -165,6 +168,8 @@ func quote(value, oldWord string) (string, error) {
 		if mark == "" && !bareWord().MatchString(value) {
 			continue
 		}
+		// Use a style only if this package reads the word back as the same
+		// value.
 		word := mark + value + mark
 		if parts := plainValue().FindStringSubmatch(word); parts == nil || parts[1] != word {
 			continue

@@ -22,6 +22,8 @@ func (s *Settings) IgnoresChange(root string) bool {
 	if len(differing) == 0 {
 		return false
 	}
+	// installed holds the values that the package ocfs2-tools writes. Any other
+	// value was chosen by an administrator.
 	installed := &Settings{BootCluster: "ocfs2"}
 	isChosen := func(name string) bool { return second.value(name) != installed.value(name) }
 	return slices.ContainsFunc(differing, isChosen) || changeTime(other) >= changeTime(path)

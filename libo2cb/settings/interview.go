@@ -25,7 +25,7 @@ import (
 type Interview struct {
 	current    Settings
 	answers    Answers
-	at         topic
+	at         topic  // the current question
 	pending    string // an answer that belongs to the next question
 	script     bool   // see FromScript
 	stackFirst bool   // ask in the order of ocfs2-tools 1.8
@@ -61,7 +61,8 @@ func (i *Interview) FromScript() { i.script = true }
 // of the next question.
 func (i *Interview) StackFirst() { i.stackFirst = true }
 
-// next goes on to the next question.
+// next goes on to the next question. With stackFirst, the order is enabled,
+// stack, cluster, and then the numbers.
 func (i *Interview) next() {
 	switch {
 	case i.stackFirst && i.at == aboutEnabled:
@@ -122,6 +123,8 @@ func (i *Interview) Answer(text string) (note string, err error) {
 	case aboutEnabled:
 		err = i.enabled(text)
 	case aboutCluster:
+		// The cluster has an answer already only if misplaced has taken it from
+		// the question about the stack. Then this answer may be the stack.
 		if swapped := i.answers.Cluster != nil && i.isStack(text); swapped {
 			err = i.stack(text)
 		} else {
@@ -159,7 +162,7 @@ func (i *Interview) enabled(text string) error {
 		return nil
 	case "y", "yes":
 		yes = true
-	case "n", "no":
+	case "n", "no": // yes stays false
 	default:
 		return wrong("Invalid answer: %s (y or n)", text)
 	}
@@ -201,6 +204,9 @@ func (i *Interview) misplaced(text string) (note string) {
 		i.pending = text
 		return fmt.Sprintf("took %s for the heartbeat dead threshold: the answers have the order of ocfs2-tools 1.4, which asks for no stack", text)
 	}
+	// Take text for the cluster only if it can be a cluster's name, and nothing
+	// shows that it was meant as the stack. A nil clusterAnswer means that the
+	// cluster was kept, or has not been asked for yet.
 	clusterAnswer := i.answers.Cluster
 	inOrder := (clusterAnswer != nil && *clusterAnswer != defaultStack) || text == defaultStack
 	isCluster := text == NoCluster || (Change{BootCluster, text}).Check() == nil
@@ -279,6 +285,8 @@ func (n numberQuestion) accept(text string) error {
 			return wrong("Invalid %s value: %s (a number of at least %d)", n.name, text, n.minimum())
 		}
 		read, err := strconv.ParseUint(text, 10, 63)
+		// The check fails for a number that is too low or too high. Above the
+		// minimum it can only be too high.
 		aboveLimit := err == nil && (Change{Variable(n.setting), text}).Check() != nil && read > n.minimum()
 		switch {
 		case errors.Is(err, strconv.ErrRange), aboveLimit:

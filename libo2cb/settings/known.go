@@ -14,6 +14,11 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
+// This file parses O2CB_KNOWN_CONNECTIONS, a list of addresses such as routers.
+// When the nodes lose each other, clinit tests these addresses to find out
+// whether this node's own network has failed. Its verdict is the decision to
+// reset this node.
+
 // CodeKnownConnection reports a word in O2CB_KNOWN_CONNECTIONS that is not an address.
 const CodeKnownConnection cluster.Code = "known-connection"
 
@@ -90,6 +95,7 @@ func parseConnection(word string) (c Connection, fix string) {
 		return c, "write tcp:ADDRESS:PORT, with an IPv6 address in brackets"
 	case isHost(bare):
 		return Connection{Host: bare}, ""
+	// The word is ADDRESS:PORT without the prefix.
 	case hasPort:
 		return c, "write " + tcpWord + rest
 	}

@@ -43,6 +43,9 @@ func Parse(name string, text []byte) (*Settings, Findings) {
 		return &Settings{}, r.findings
 	}
 	s := r.read(string(text))
+	// The text may be in a form that an editor has produced, such as with
+	// Windows line ends. If so, read its plain form instead, with a warning for
+	// each form.
 	if len(r.findings) > 0 || textfile.PlainBlanks(string(text)) != string(text) {
 		if plain, forms := toPlain(name, string(text)); len(forms) > 0 {
 			r = &reader{file: name, findings: forms}
@@ -106,6 +109,8 @@ func (r *reader) line(number int, line string) {
 		r.noAssignment(number, line)
 		return
 	}
+	// parts has the start and end offsets of the whole match, the name and the
+	// value.
 	name, raw := line[parts[2]:parts[3]], line[parts[4]:parts[5]]
 	column := parts[4] + 1
 	word := plainValue().FindStringSubmatch(raw)

@@ -23,21 +23,21 @@ func toPlain(name, text string) (string, Findings) {
 	decoded, forms := textfile.Decode(text)
 	lines := strings.Split(decoded, "\n")
 	for i, line := range lines {
-		blanks := textfile.PlainBlanks(line)
-		parts := spacedLine().FindStringSubmatch(blanks)
+		normalized := textfile.PlainBlanks(line)
+		parts := spacedLine().FindStringSubmatch(normalized)
 		if parts == nil || !slices.Contains(variables(), parts[2]) {
 			continue // a comment, or another program's variable
 		}
-		if blanks != line {
+		if normalized != line {
 			forms.Note(i+1, 1, "a no-break space, or a similar character")
-			lines[i] = blanks
+			lines[i] = normalized
 		}
-		if straight := textfile.StraightQuotes(blanks); straight != blanks {
+		if straight := textfile.StraightQuotes(normalized); straight != normalized {
 			forms.Note(i+1, 1, "the quotes of a word processor")
-			blanks, lines[i] = straight, straight
-			parts = spacedLine().FindStringSubmatch(blanks)
+			normalized, lines[i] = straight, straight
+			parts = spacedLine().FindStringSubmatch(normalized)
 		}
-		if !assignLine().MatchString(blanks) {
+		if !assignLine().MatchString(normalized) {
 			forms.Note(i+1, 1, "an assignment with a colon, or with spaces around the =")
 			lines[i] = parts[1] + parts[2] + "=" + parts[3]
 		}

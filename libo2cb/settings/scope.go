@@ -4,6 +4,9 @@ package settings
 
 import "slices"
 
+// The members of a cluster must agree on most variables. clbuild is the program
+// that copies the configuration from one node to the others.
+
 // scope says whether a variable must be the same on all nodes. A new node gets all that are not local.
 type scope int
 

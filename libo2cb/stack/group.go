@@ -18,6 +18,11 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 )
 
+// This file applies the setting O2CB_LOCK_GROUP, which names a group whose
+// members may use cluster locks. With a group, dlmfs is shared. Without one it
+// is private to root. The same group and modes apply to the claim files, which
+// package dlmfs keeps in dlmfs.ClaimDir, outside of dlmfs itself.
+
 // sharedMountMode is dlmfsMode with O2CB_LOCK_GROUP: the group can also enter and create domains.
 // The sticky bit keeps a member from removing another user's domain.
 const sharedMountMode = unix.S_ISGID | unix.S_ISVTX | 0o774
@@ -49,15 +54,18 @@ func (l *loading) setLockGroup(mount, group string) error {
 	if err := unix.Stat(mount, &st); err != nil {
 		return &fs.PathError{Op: "stat", Path: mount, Err: err}
 	}
+	// shared is the present state of the mount, and private is the desired
+	// state.
 	shared := st.Mode&0o7777 == sharedMountMode // any other mode is the administrator's own
 	gid, lookupErr := dlmfs.GroupID(l.path("etc/group"), group)
 	private := group == "" || lookupErr != nil
+	// Everything is private already.
 	if private && !shared && !l.claimsShared() {
 		return lookupErr
 	}
 	var err error
 	switch {
-	case l.preview:
+	case l.preview: // change nothing
 	case private && !shared: // the claim files outlast an unmount of dlmfs
 		err = setDirAccess(l.path(dlmfs.ClaimDir), 0, 0o755, 0o600)
 	case private:
@@ -125,12 +133,15 @@ func setAccess(path string, gid int, mode uint32) error {
 		var st unix.Stat_t
 		err = unix.Fstat(fd, &st)
 		kind := st.Mode & unix.S_IFMT
+		// Change only directories, and regular files that have a single name. A
+		// link could lead to a file elsewhere.
 		linked := kind != unix.S_IFDIR && (kind != unix.S_IFREG || st.Nlink > 1)
 		alreadySet := int(st.Gid) == gid && st.Mode&0o7777 == mode
 		if err != nil || linked || alreadySet {
 			return os.NewSyscallError("fstat", err)
 		}
 		if err = unix.Fchownat(fd, "", os.Geteuid(), gid, unix.AT_EMPTY_PATH); err == nil {
+			// fchmod(2) does not accept a descriptor with O_PATH.
 			err = unix.Chmod("/proc/self/fd/"+strconv.Itoa(fd), mode)
 		}
 	}

@@ -7,6 +7,11 @@ import (
 	"slices"
 )
 
+// A preview runs the code of Load or Unload without changing anything. Unload
+// learns from /proc/modules which module it can remove next. So its preview
+// keeps a copy of that list in unloading.left, and updates it as the kernel
+// would.
+
 // PreviewLoad returns what [Stack.Load] would do, and what is done already. It changes nothing and
 // needs no privilege.
 func (s *Stack) PreviewLoad(ctx context.Context) ([]Action, error) {

@@ -39,15 +39,15 @@ func (s *Stack) captureState() (*priorState, error) {
 		return nil, err
 	}
 	r := &reader{stack: s}
-	b := &priorState{
+	prior := &priorState{
 		BootID: r.text(smallfile.BootID), Modules: moduleNames(modules),
 		ClusterStack: r.text(glueDir + "/cluster_stack"),
 		ConfigFS:     r.where(s.ConfigFS) != "", DebugFS: r.where(s.DebugFS) != "", DLMFS: r.where(s.DLMFS) != "",
 	}
 	if r.has(s.exists(dlmfsDir)) {
-		b.Directories = []string{dlmfsDir}
+		prior.Directories = []string{dlmfsDir}
 	}
-	return b, r.err
+	return prior, r.err
 }
 
 // readRecord returns what Load found in this boot, or nil if Load was not called.
@@ -57,21 +57,21 @@ func (s *Stack) readRecord() (*priorState, error) {
 	if err != nil || text == "" {
 		return nil, err
 	}
-	var b priorState
-	if err := json.Unmarshal([]byte(text), &b); err != nil {
+	var prior priorState
+	if err := json.Unmarshal([]byte(text), &prior); err != nil {
 		return nil, fmt.Errorf("cannot read %s: %w; remove the file to unload as the init script does", path, err)
 	}
 	boot, err := smallfile.ReadIfThere(s.path(smallfile.BootID))
-	if err != nil || b.BootID != boot {
+	if err != nil || prior.BootID != boot {
 		return nil, err
 	}
-	return &b, nil
+	return &prior, nil
 }
 
 // writeRecord replaces the record by a rename, so that a crash leaves either the old or the new
 // one.
-func (s *Stack) writeRecord(b *priorState) error {
-	data, err := json.MarshalIndent(b, "", "  ")
+func (s *Stack) writeRecord(prior *priorState) error {
+	data, err := json.MarshalIndent(prior, "", "  ")
 	if err != nil {
 		return err
 	}

@@ -89,6 +89,8 @@ type reader struct {
 	err   error
 }
 
+// keep stores err if it is the first error, unless it only says that something
+// is missing.
 func (r *reader) keep(err error) {
 	missing := errors.Is(err, unix.ENOENT) || errors.Is(err, ErrNotMounted)
 	if r.err == nil && err != nil && !missing {
@@ -102,6 +104,7 @@ func (r *reader) text(rel string) string {
 	return text
 }
 
+// where returns the mount point that find returns, or "" if there is none.
 func (r *reader) where(find func() (string, error)) string {
 	target, err := find()
 	r.keep(err)
@@ -113,6 +116,7 @@ func (r *reader) has(is bool, err error) bool {
 	return is
 }
 
+// nodeManager reports whether configfs has the directory of the node manager.
 func (r *reader) nodeManager() bool {
 	_, err := smallfile.Directories(r.where(r.stack.ConfigFS) + "/cluster")
 	r.keep(err)

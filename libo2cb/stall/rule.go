@@ -13,6 +13,15 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
 )
 
+// This file decides whether the cluster stalls. Watch takes a sample every
+// second. The rule derives causes from each sample, such as a silent disk or
+// node. It remembers a cause for the time linger after it was last seen, and
+// reports one of the remembered causes as the reason.
+//
+// The silence of a heartbeat is the time since its block last changed. The
+// silence of a link, which is the network connection to another node, is the
+// time since data last arrived on it.
+
 const (
 	tolerance = 1500 * time.Millisecond // for a heartbeat or a keepalive message that is late
 	slowRead  = 3 * time.Second         // after which a disk counts as stalled
@@ -38,6 +47,9 @@ type cause struct {
 	name string // of the disk or the node
 }
 
+// kind says what has stopped answering: a disk, both the heartbeat and the link
+// of a node, only its heartbeat, or only its link. The last kind is the replay
+// of a dead node's journal.
 type kind int
 
 const (
@@ -111,6 +123,8 @@ func (r *rule) reason(s sample) string {
 	if len(current) == 0 {
 		return ""
 	}
+	// Report the cause that was seen last. Among those, prefer the lowest kind,
+	// which explains the others.
 	return slices.MinFunc(current, func(a, b cause) int {
 		return cmp.Or(r.episodes[b].last.Compare(r.episodes[a].last),
 			cmp.Compare(a.kind, b.kind), cmp.Compare(a.name, b.name))
@@ -124,6 +138,8 @@ func limit(t cluster.Timing) time.Duration { return t.IdleTimeout + 3*t.DeadTime
 // causes returns the causes that a sample shows.
 func (r *rule) causes(s sample) []cause {
 	var found []cause
+	// By node number: whether its heartbeat is late on any disk, and whether
+	// its link is silent or closed.
 	heartbeatLate, cut := map[int]bool{}, map[int]bool{}
 	silentLink := func(node int) bool { return s.links[node] >= s.cluster.Timing.KeepaliveDelay+tolerance }
 	for node := range s.links {
@@ -131,6 +147,7 @@ func (r *rule) causes(s sample) []cause {
 	}
 	// The kernel declares a node dead after dead_threshold readings without a change, and it reads every 2 s.
 	dead := s.cluster.Timing.DeadTime() + 2*liveness.Interval
+	// Rebuild the map, to forget the disks that are no longer in use.
 	known := r.disks
 	r.disks = map[disk]*history{}
 	for _, d := range s.disks {
@@ -141,10 +158,14 @@ func (r *rule) causes(s sample) []cause {
 		stalled := d.Pending >= slowRead || d.Failed && !h.Ended.IsZero()
 		for node, w := range h.writers {
 			switch late := w.silence >= liveness.Interval+tolerance; {
-			case !w.alive:
+			case !w.alive: // the block may be left over from an earlier crash
+			// If this node's own heartbeat is late, its writes do not reach the
+			// disk.
 			case node == s.cluster.Local().Number:
 				stalled = stalled || late
 			case w.silence < dead || silentLink(node): // the kernel closes the connection of a dead node
+				// The kernel has not declared this node dead yet, so locks may
+				// still wait for it.
 				heartbeatLate[node] = heartbeatLate[node] || late
 				disconnected := w.cut >= liveness.Interval+tolerance || (late && w.cut > 0)
 				cut[node] = cut[node] || disconnected
@@ -188,10 +209,15 @@ func (h *history) update(d diskState, s sample) {
 		_, connected := s.links[node]
 		switch {
 		case b.Generation == 0:
+			// The heartbeat has ended, as after a clean stop or a fence.
 			delete(h.writers, node)
 			continue
 		case w == nil || w.generation != b.Generation:
-			// A watch can begin during a stall.
+			// A new heartbeat. If it has appeared since an earlier reading, its
+			// node is alive. In the first reading, the block may be left over
+			// from an old crash. But a watch can also begin during a stall, so
+			// the block counts if it is recent and its node is connected or is
+			// this one.
 			recent := s.at.Sub(liveness.WallTime(b.Slot)).Abs() < s.cluster.Timing.DeadTime()
 			looksAlive := recent && (connected || node == me)
 			w = &writer{generation: b.Generation, alive: !first || looksAlive}

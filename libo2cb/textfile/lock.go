@@ -109,6 +109,7 @@ func wait(ctx context.Context, f *os.File) error {
 	const shortest, longest = time.Millisecond, 50 * time.Millisecond
 	for delay := shortest; ; delay = min(2*delay, longest) {
 		err := unix.FcntlFlock(f.Fd(), linux.F_OFD_SETLK, &unix.Flock_t{Type: unix.F_WRLCK})
+		// EAGAIN and EACCES both mean that another editor holds the lock.
 		if !errors.Is(err, unix.EAGAIN) && !errors.Is(err, unix.EACCES) && !errors.Is(err, unix.EINTR) {
 			return err
 		}

@@ -8,6 +8,8 @@ import (
 	"unicode/utf8"
 )
 
+// This file has helpers for error messages about the content of a file.
+
 // Excerpt truncates a long text for use in a message.
 func Excerpt(text string) string {
 	most := 60
@@ -29,6 +31,8 @@ const maxCandidates = 64
 
 // Nearest returns the candidate that a misspelt word most likely means, or "" if none is similar.
 func Nearest(word string, candidates []string) string {
+	// A candidate is similar if it takes at most two edits, and these change
+	// less than half of it.
 	best, bestDistance := "", 3
 	for _, c := range candidates[:min(len(candidates), maxCandidates)] {
 		if len(c) > len(word)+2 || len(word) > len(c)+2 || len(word) > 64 {
@@ -47,6 +51,8 @@ func Nearest(word string, candidates []string) string {
 // distance returns the edit distance between two words, in bytes. Swapping two adjacent bytes
 // counts as one edit.
 func distance(a, b string) int {
+	// In round i, row[j] is the distance between a[:i] and b[:j]. above is the
+	// row before it, which a swap needs.
 	above, row := make([]int, len(b)+1), make([]int, len(b)+1)
 	for j := range row {
 		row[j] = j

@@ -46,6 +46,7 @@ func removeStaleTemps(target string) {
 // extended attributes, and then synced and renamed. The replacement is therefore atomic, even
 // across a power failure. A new file has mode 0644. Other hard links keep the old text.
 func (l *Lock) Replace(was Snapshot, text string) error {
+	// Only the beginning of the file was read. Saving would lose the rest.
 	if len(was.Text) > was.Most {
 		return &Error{Op: "write", Path: l.target,
 			Err: fmt.Errorf("the file has more than the %d bytes that were read", was.Most)}
@@ -74,6 +75,8 @@ func (o *opened) replace(text string) error {
 	if err != nil {
 		return err
 	}
+	// A program that takes no lock, such as a text editor, may have saved the
+	// file while the temporary one was written.
 	if err := o.checkUnchanged(); err != nil {
 		_ = os.Remove(temp)
 		return err

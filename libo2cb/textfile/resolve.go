@@ -36,6 +36,7 @@ func Resolve(path string) (string, error) {
 	if _, err := os.Lstat(target); !errors.Is(err, fs.ErrNotExist) {
 		return target, nil
 	}
+	// The kernel finds a file at path, but target does not exist.
 	if !info.Mode().IsRegular() {
 		return "", fmt.Errorf("%w but %s", ErrNotRegular, kindOf(info.Mode()))
 	}

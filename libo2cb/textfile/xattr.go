@@ -23,6 +23,8 @@ func copyAttributes(from, to *os.File) error {
 	if err != nil {
 		return err
 	}
+	// Remove an inherited list, which could grant access that the old file did
+	// not.
 	if !slices.Contains(names, accessList) {
 		if err := removeAttribute(to, accessList); err != nil {
 			return err

@@ -7,6 +7,9 @@ import (
 	"math/bits"
 )
 
+// With the feature metaecc, each metadata block has a block check: a CRC that
+// detects damage, and a Hamming code that locates a single flipped bit.
+
 // verifyCheck validates the block check that starts at offset at in block, and
 // repairs a single flipped bit in the memory copy as the kernel does. It
 // reports whether the block is good now.
@@ -23,6 +26,8 @@ func verifyCheck(block []byte, at int) bool {
 	if metaCRC(block) == crc {
 		return true
 	}
+	// If one bit has flipped, the computed and the stored parity differ by its
+	// position in the code.
 	fix := hamming(block) ^ uint32(u16(stored[:], checkECC))
 	flipCodeBit(block, fix)
 	return metaCRC(block) == crc
@@ -38,6 +43,7 @@ func metaCRC(block []byte) uint32 { return ^crc32.ChecksumIEEE(block) }
 func hamming(block []byte) uint32 {
 	var parity uint32
 	for i, b := range block {
+		// Visit each set bit: b &= b - 1 clears the lowest one.
 		for ; b != 0; b &= b - 1 {
 			parity ^= codePosition(uint32(i)*8 + uint32(bits.TrailingZeros8(b)))
 		}

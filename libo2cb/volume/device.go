@@ -120,7 +120,7 @@ func (d *Device) prepare(fd int, needDirect bool) error {
 	case unix.S_IFREG:
 		d.sectorSize, d.size = imageSectorSize, st.Size
 		return nil
-	case unix.S_IFBLK:
+	case unix.S_IFBLK: // continued below
 	default:
 		return unix.ENOTBLK
 	}
@@ -170,6 +170,8 @@ func (d *Device) ReadAt(p []byte, offset int64) (int, error) {
 	if !d.direct {
 		return d.file.ReadAt(p, offset)
 	}
+	// O_DIRECT reads only whole sectors. Read those that cover the range, and
+	// copy the requested part.
 	sector := int64(d.sectorSize)
 	start := offset / sector * sector
 	skip := int(offset - start)
@@ -178,6 +180,7 @@ func (d *Device) ReadAt(p []byte, offset int64) (int, error) {
 	n, err := d.file.ReadAt(buffer, start)
 	n = copy(p, buffer[min(skip, n):n])
 	if n == len(p) {
+		// An error beyond the requested range does not matter.
 		err = nil
 	}
 	return n, err

@@ -2,6 +2,12 @@
 
 package volume
 
+// This file finds files in the system directory, the hidden directory in which
+// OCFS2 keeps its own files, such as the heartbeat file and the journals. An
+// inode fills one block, and its number is the number of that block. A trailer
+// is a record at the end of a directory block, with a checksum and the numbers
+// of the block and its directory.
+
 const systemDirectory = "system directory"
 
 // maxDirectoryBlocks bounds how much of a directory is read: sixteen times the
@@ -46,6 +52,8 @@ func lookupInline(inode []byte, n, size uint64, name string) (uint64, error) {
 
 // lookupExtents searches a directory that is stored in extents. blocks is its length.
 func (d *disk) lookupExtents(extents []extent, blocks, dir uint64, trailer bool, name string) (uint64, error) {
+	// next is the next block to search, counted from the start of the
+	// directory.
 	var next uint64
 	for _, e := range extents {
 		if e.offset != next {
@@ -106,6 +114,7 @@ func search(p []byte, n uint64, name string) (uint64, error) {
 			return 0, corrupt("read "+systemDirectory, n, "entry at %d with a length of %d and a name of %d bytes",
 				at, length, nameLen)
 		}
+		// An entry with inode 0 is unused.
 		if inode := u64(entry, entryInode); inode != 0 && string(entry[entryName:entryName+nameLen]) == name {
 			return inode, nil
 		}

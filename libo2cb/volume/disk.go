@@ -16,8 +16,8 @@ type disk struct {
 	blocks     uint64 // size of the volume in blocks
 	clusterLog uint   // log2 of blocks per cluster
 	generation uint32 // i_fs_generation: all blocks of one mkfs run carry the same
-	metaECC    bool
-	indexed    bool
+	metaECC    bool   // metadata blocks have checksums
+	indexed    bool   // directories may have an index
 }
 
 // read returns block number n. what describes the block in errors.

@@ -71,6 +71,9 @@ func (s *scan) run(ctx context.Context, uuids []string) (*lookup, error) {
 	results := s.start(ctx, m, devices)
 	limit := time.NewTimer(Patience)
 	defer limit.Stop()
+	// The time limit is Patience until every wanted volume is found. From then
+	// on the search is settling: it waits only findSettle for each further
+	// answer.
 	settling := false
 	for range devices {
 		if !settling && q.complete() {
@@ -101,7 +104,9 @@ type lookup struct {
 	claims  map[string][]claim // by UUID
 }
 
-// claim is a device that carries a wanted volume.
+// claim is a device that holds a wanted volume. The claim is settled when all
+// devices above it have answered, because one of them may hold the volume too
+// and is then preferred.
 type claim struct {
 	device *blockDevice
 	above  []*blockDevice // must answer before it is known which device to use
@@ -177,8 +182,9 @@ func (q *lookup) finish() ([]*Volume, error) {
 	return nil, notFound(missing, problems)
 }
 
-// choose returns the volume on the device to use, nil when there is none, and
-// why the devices that carry it cannot be used.
+// choose returns the volume with this UUID on the device that should be used,
+// or nil if there is none. unusable explains each device that holds the volume
+// but cannot be used. err wraps ErrAmbiguous if unrelated devices hold it.
 func (q *lookup) choose(uuid string) (v *Volume, unusable []error, err error) {
 	for _, c := range q.claims[uuid] {
 		if q.same(c.device, q.machine.hostDevice(c.device)) {
@@ -194,6 +200,8 @@ func (q *lookup) choose(uuid string) (v *Volume, unusable []error, err error) {
 			}
 			continue
 		}
+		// All claims must lead to the same topmost device, as the paths of a
+		// multipath device do.
 		p := topmostUsable(q.machine, q.read(c.device), q.read)
 		switch {
 		case p.err != nil:

@@ -79,6 +79,8 @@ func imagePlace(v *Volume) (*Place, error) {
 	return &Place{Volume: v}, nil
 }
 
+// place returns the place of the volume on the device that the caller has
+// named. It calls read at most once for each device above that one.
 func (m *machine) place(named probe, read func(*blockDevice) probe) (*Place, error) {
 	answers := map[string]probe{named.device.name: named}
 	once := func(d *blockDevice) probe {
@@ -93,6 +95,8 @@ func (m *machine) place(named probe, read func(*blockDevice) probe) (*Place, err
 	if top.err != nil {
 		return nil, top.err
 	}
+	// A device that holds the volume and is neither above nor below the chosen
+	// one is a second copy.
 	over := m.above(top.device)
 	for _, up := range m.above(named.device) {
 		p := once(up)
@@ -102,6 +106,8 @@ func (m *machine) place(named probe, read func(*blockDevice) probe) (*Place, err
 		}
 	}
 	place := &Place{Volume: top.volume, Device: top.device.name}
+	// Collect the devices below and above the chosen one that reach the same
+	// sectors.
 	same := m.sameSectors(top.device)
 	for _, d := range m.devices {
 		if slices.Contains(same, d) || slices.Contains(m.sameSectors(d), top.device) {

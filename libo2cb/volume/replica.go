@@ -45,7 +45,10 @@ func findReplica(r io.ReaderAt, used, size int64) (owner string, offset int64, e
 	if err := readFull(r, tail, size-tailBytes); err != nil {
 		return "", 0, readError("read the end of", NoBlock, err)
 	}
+	// Blank the part of the tail that belongs to the file system.
 	clear(tail[:max(0, used-(size-tailBytes))])
+	// from returns the bytes from an offset on the device. Below, x &^ 4095
+	// rounds x down to a multiple of 4 KiB, and x &^ 65535 to one of 64 KiB.
 	from := func(offset int64) []byte { return tail[offset-(size-tailBytes):] }
 	big := binary.BigEndian.Uint32
 

@@ -71,6 +71,7 @@ func (s *scan) survey(ctx context.Context) (*Survey, error) {
 		if p.volume != nil {
 			p = topmostUsable(q.machine, p, q.read)
 		}
+		// List each volume only for its topmost device.
 		if p.volume != nil && p.device == d && !q.mirrors(d) {
 			survey.Volumes = append(survey.Volumes, p.volume)
 		}

@@ -53,9 +53,14 @@ func findOwner(r io.ReaderAt, blockSize int) (string, error) {
 // partition.
 func partitioned(head []byte) bool {
 	const (
+		// The offset of the partition table, the size of an entry, and the
+		// number of entries.
 		table, entry, entries = 446, 16, 4
-		kind, first, length   = 4, 8, 12
+		// The offsets in an entry of the partition's type, first sector and
+		// length.
+		kind, first, length = 4, 8, 12
 	)
+	// A master boot record ends with this signature.
 	if head[510] != 0x55 || head[511] != 0xaa {
 		return false
 	}

@@ -28,6 +28,7 @@ func findSuper(r io.ReaderAt) (block []byte, blockSize int, err error) {
 		if string(block[:len(superSignature)]) != superSignature {
 			continue
 		}
+		// The header of OCFS version 1 has its major version at offset 4.
 		if isOCFS1(head) || u32(head, 4) == ocfs1Major {
 			return nil, 0, &Error{
 				Op:    opSuper,

@@ -27,11 +27,11 @@ type blockDevice struct {
 	suspended bool   // device-mapper: reads would wait until it is resumed
 	parent    string // the whole disk, if this is a partition
 	readOnly  bool
-	start     uint64 // of a partition on its disk, in bytes
-	backing   string // loop: the path of the backing file or device
-	offset    uint64 // loop: the offset in the backing file, in bytes
-	cached    bool   // loop: writes go through this node's page cache
-	holders   []string
+	start     uint64   // of a partition on its disk, in bytes
+	backing   string   // loop: the path of the backing file or device
+	offset    uint64   // loop: the offset in the backing file, in bytes
+	cached    bool     // loop: writes go through this node's page cache
+	holders   []string // the devices directly above it
 	slaves    []string // the devices directly below it
 }
 

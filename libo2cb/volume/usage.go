@@ -34,6 +34,8 @@ func (v *Volume) Usage(r io.ReaderAt) (used, reserved uint64, err error) {
 	if used <= v.Size()/10*9 {
 		return used, 0, nil
 	}
+	// Each slot has a local allocator: a range of clusters that its node has
+	// reserved. The global bitmap counts the whole range as used.
 	for slot := range v.MaxSlots {
 		_, local, err := d.systemFile(dir, fmt.Sprintf("local_alloc:%04d", slot), "local allocator")
 		if err != nil {
