@@ -229,8 +229,13 @@ func (q *Inquiry) ask(ctx context.Context) error {
 			return err
 		}
 	}
-	// This node may be in the domain. Publish its records, and ask for those of
-	// the peers.
+	return q.exchange(ctx, &asker, request)
+}
+
+// exchange publishes this node's records, asks for those of the peers, and
+// compares them. The caller holds off changes of the cluster, and has checked
+// that this node may join the lock domain.
+func (q *Inquiry) exchange(ctx context.Context, asker *peers.Asker, request peers.Request) error {
 	record := q.own.Encode()
 	q.fencing = q.readFencing()
 	request.Record, request.Fencing = record[:], q.fencing

@@ -87,13 +87,15 @@ func (q *Inquiry) compareMounts(ctx context.Context, peer int, block []byte) (fo
 			found = append(found, peers.Difference{Setting: setting, Path: path, Own: source.String(), Theirs: there})
 		}
 		own := sumOfMount(path, source)
-		switch i := slices.IndexFunc(theirs.Mounts[:], func(m mountSum) bool { return m.Path == own.Path }); {
+		i := slices.IndexFunc(theirs.Mounts[:], func(m mountSum) bool { return m.Path == own.Path })
+		publishedAt := time.Unix(int64(theirs.Time), 0)
+		switch {
 		case i < 0: // the peer has not published this mount point
 		case theirs.Mounts[i].UUID != own.UUID:
 			add(mountsource.SettingVolume, fmt.Sprintf("another volume (%X...)", theirs.Mounts[i].UUID))
 		case theirs.Mounts[i].Folder != own.Folder:
 			add(mountsource.SettingVolume, "another folder")
-		case !source.IsBind() && q.wasAbsent(ctx, *q.cluster.Region(source.UUID), peer, time.Unix(int64(theirs.Time), 0)):
+		case !source.IsBind() && q.wasAbsent(ctx, *q.cluster.Region(source.UUID), peer, publishedAt):
 			add(mountsource.SettingDisk, "another disk with the same UUID")
 		}
 	}

@@ -234,6 +234,13 @@ func fencedNodes(f fence.Report) []Result {
 			Fix:     fix + "; if it is running, start its cluster and mount its volumes",
 		})
 	}
+	return append(results, suspectedNodes(f)...)
+}
+
+// suspectedNodes returns a warning for each suspected node that is not fenced
+// yet. Its fix is the next step towards fencing the node.
+func suspectedNodes(f fence.Report) []Result {
+	var results []Result
 	for _, node := range f.Suspects {
 		if isFenced(f, node) {
 			continue

@@ -263,42 +263,7 @@ func peerResults(report libo2cb.PeerReport) []Result {
 		case libo2cb.PeerSame:
 			same = append(same, p.Name)
 		case libo2cb.PeerDiffers:
-			code := "peer-differs"
-			fix := "type clbuild on the node whose files are right, then o2cb_ctl apply on each node"
-			var differences []string
-			for _, d := range p.Differences {
-				// A difference with a path is about a mount, and gets its own
-				// result.
-				if d.Path != "" {
-					results = append(results, mountDifference(p.Name, d))
-					continue
-				}
-				differences = append(differences, d.String())
-				if slices.ContainsFunc(new(settings.Settings).Uncopied(), func(c settings.Change) bool {
-					return c.Variable == d.Setting
-				}) {
-					code = "peer-setting-differs"
-					fix = "write the same " + d.Setting + " into the settings file of every node, then type o2cb_ctl load on each"
-				}
-				// apply keeps a value that was set by hand, unless the settings have one.
-				if setting := cluster.Setting(d.Setting); slices.Contains(cluster.TimingSettings(), setting) {
-					code = "peer-timing-differs"
-					fix = "write the same " + settings.Variable(setting) +
-						" into the settings file of every node, then type o2cb_ctl apply on each"
-				}
-			}
-			// Only mounts differ, and they have been reported.
-			if differences == nil && len(p.Differences) > 0 {
-				continue
-			}
-			results = append(results, Result{
-				Check:   check,
-				State:   Warning,
-				Code:    code,
-				Subject: p.Name,
-				Found:   p.Name + " runs a different configuration: " + strings.Join(differences, "; "),
-				Fix:     fix,
-			})
+			results = append(results, differingPeer(p)...)
 		default:
 			results = append(results,
 				Result{
@@ -314,6 +279,50 @@ func peerResults(report libo2cb.PeerReport) []Result {
 		results = append(results, passed(check, "the same configuration runs on "+strings.Join(same, ", ")))
 	}
 	return results
+}
+
+// differingPeer returns a result for each mount that differs on a peer, and one
+// for all other differences together. That one has the fix for the last setting
+// that needs a special fix, if there is any.
+func differingPeer(p libo2cb.Peer) []Result {
+	const check = "nodes"
+	var results []Result
+	code := "peer-differs"
+	fix := "type clbuild on the node whose files are right, then o2cb_ctl apply on each node"
+	var differences []string
+	for _, d := range p.Differences {
+		// A difference with a path is about a mount, and gets its own
+		// result.
+		if d.Path != "" {
+			results = append(results, mountDifference(p.Name, d))
+			continue
+		}
+		differences = append(differences, d.String())
+		if slices.ContainsFunc(new(settings.Settings).Uncopied(), func(c settings.Change) bool {
+			return c.Variable == d.Setting
+		}) {
+			code = "peer-setting-differs"
+			fix = "write the same " + d.Setting + " into the settings file of every node, then type o2cb_ctl load on each"
+		}
+		// apply keeps a value that was set by hand, unless the settings have one.
+		if setting := cluster.Setting(d.Setting); slices.Contains(cluster.TimingSettings(), setting) {
+			code = "peer-timing-differs"
+			fix = "write the same " + settings.Variable(setting) +
+				" into the settings file of every node, then type o2cb_ctl apply on each"
+		}
+	}
+	// Only mounts differ, and they have been reported.
+	if differences == nil && len(p.Differences) > 0 {
+		return results
+	}
+	return append(results, Result{
+		Check:   check,
+		State:   Warning,
+		Code:    code,
+		Subject: p.Name,
+		Found:   p.Name + " runs a different configuration: " + strings.Join(differences, "; "),
+		Fix:     fix,
+	})
 }
 
 // mountDifference reports a mount point behind which another node has other storage.

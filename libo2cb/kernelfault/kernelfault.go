@@ -129,7 +129,8 @@ func (k Kernel) hasFix(s commitVersions) presence {
 
 // hasCommit reports whether the kernel has a commit. listed is false if s does not cover the kernel's series.
 func (k Kernel) hasCommit(s commitVersions) (a presence, listed bool) {
-	if s.always || s.mainline != nil && k.Version.compareSeries(*s.mainline) >= 0 {
+	inheritedFromMainline := s.mainline != nil && k.Version.compareSeries(*s.mainline) >= 0
+	if s.always || inheritedFromMainline {
 		return yes, true
 	}
 	for _, v := range s.stable {

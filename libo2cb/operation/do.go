@@ -82,7 +82,8 @@ func (r *Runner) Do(ctx context.Context, o *Operation) (Done, error) {
 			return done, err
 		}
 	}
-	if done.Plan, err = r.retryOnConflict(ctx, kernel, o); err == nil && o.Toward != nil {
+	done.Plan, err = r.retryOnConflict(ctx, kernel, o)
+	if err == nil && o.Toward != nil {
 		done.Completed, err = completeNodeZero(kernel, o.Toward, done.Plan.Steps)
 	}
 	if err == nil {

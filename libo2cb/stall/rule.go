@@ -155,9 +155,11 @@ func (r *rule) causes(s sample) []cause {
 		r.disks[d.Disk] = h
 		h.update(d, s)
 		// A disk that has never been read may only lack a device node or a permission.
-		stalled := d.Pending >= slowRead || d.Failed && !h.Ended.IsZero()
+		everRead := !h.Ended.IsZero()
+		stalled := d.Pending >= slowRead || (d.Failed && everRead)
 		for node, w := range h.writers {
-			switch late := w.silence >= liveness.Interval+tolerance; {
+			late := w.silence >= liveness.Interval+tolerance
+			switch {
 			case !w.alive: // the block may be left over from an earlier crash
 			// If this node's own heartbeat is late, its writes do not reach the
 			// disk.
@@ -179,7 +181,17 @@ func (r *rule) causes(s sample) []cause {
 			found = append(found, cause{diskSilent, d.Disk.Device})
 		}
 	}
-	for _, n := range s.cluster.Nodes {
+	found = append(found, nodeCauses(s.cluster.Nodes, heartbeatLate, cut)...)
+	if s.recovering {
+		found = append(found, cause{kind: recovery})
+	}
+	return found
+}
+
+// nodeCauses returns a cause for each node whose heartbeat is late, whose link
+// is cut, or both. The maps are indexed by node number.
+func nodeCauses(nodes []cluster.Node, heartbeatLate, cut map[int]bool) (found []cause) {
+	for _, n := range nodes {
 		switch {
 		case heartbeatLate[n.Number] && cut[n.Number]:
 			found = append(found, cause{nodeSilent, n.Name})
@@ -188,9 +200,6 @@ func (r *rule) causes(s sample) []cause {
 		case cut[n.Number]:
 			found = append(found, cause{linkSilent, n.Name})
 		}
-	}
-	if s.recovering {
-		found = append(found, cause{kind: recovery})
 	}
 	return found
 }

@@ -32,10 +32,10 @@ const tailBytes = 128 << 10
 // The places are those of libblkid in util-linux, libblkid/src/superblocks.
 func findReplica(r io.ReaderAt, used, size int64) (owner string, offset int64, err error) {
 	const (
-		mdMagic     = 0xa92b4efc
-		mdOwnSector = 144 // super_offset in struct mdp_superblock_1
-		drbdMagic   = 60  // magic in struct meta_data_on_disk
-		ddfMagic    = 0xde11de11
+		mdMagic         = 0xa92b4efc
+		mdOwnSector     = 144 // super_offset in struct mdp_superblock_1
+		drbdMagicOffset = 60  // magic in struct meta_data_on_disk
+		ddfMagic        = 0xde11de11
 	)
 	size &^= blockdev.Sector - 1
 	if size < tailBytes || size <= used {
@@ -53,7 +53,8 @@ func findReplica(r io.ReaderAt, used, size int64) (owner string, offset int64, e
 	big := binary.BigEndian.Uint32
 
 	// DRBD 8, DRBD 8.4 while it is attached or after a crash, and DRBD 9.
-	if at := size&^4095 - 4096; slices.Contains([]uint32{0x8374026b, 0x8374026c, 0x8374026d}, big(from(at+drbdMagic))) {
+	drbdMagics := []uint32{0x8374026b, 0x8374026c, 0x8374026d}
+	if at := size&^4095 - 4096; slices.Contains(drbdMagics, big(from(at+drbdMagicOffset))) {
 		return ownerDRBD, at, nil
 	}
 	// md 1.0.
