@@ -161,9 +161,9 @@ func (r *rule) causes(s sample) []cause {
 			late := w.silence >= liveness.Interval+tolerance
 			switch {
 			case !w.alive: // the block may be left over from an earlier crash
-			// If this node's own heartbeat is late, its writes do not reach the
-			// disk.
 			case node == s.cluster.Local().Number:
+				// If this node's own heartbeat is late, its writes do not reach the
+				// disk.
 				stalled = stalled || late
 			case w.silence < dead || silentLink(node): // the kernel closes the connection of a dead node
 				// The kernel has not declared this node dead yet, so locks may
