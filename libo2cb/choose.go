@@ -18,6 +18,9 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
+// This file chooses the cluster and the local node from the configuration and the settings, and has the errors of that
+// choice.
+
 // UnknownClusterError reports that a configuration has no cluster of the requested name. If no name
 // was given, the configuration does not have exactly one cluster.
 type UnknownClusterError struct {
@@ -272,6 +275,7 @@ func (m *Manager) target(name string) (target, error) {
 	if t.cluster.Mode() != cluster.GlobalHeartbeat {
 		t.cluster.Regions = nil
 	} else if t.cluster.Regions == nil {
+		// Unlike nil, an empty list makes the plan stop the running regions.
 		t.cluster.Regions = []cluster.Region{}
 	}
 	return t, nil

@@ -15,6 +15,9 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 )
 
+// A definition is a cluster in TOML or JSON (package definition). This file imports definitions into cluster.conf, and
+// exports them from that file or from the kernel.
+
 // ImportOptions are the options of [Manager.Import].
 type ImportOptions struct {
 	// Replace allows changes to a cluster that is already in the configuration.
@@ -125,6 +128,7 @@ func (m *Manager) checkTimings(clusters []*cluster.Cluster) error {
 	}
 	have = have.Or(cluster.DefaultTiming())
 	for _, c := range clusters {
+		// Every value that the cluster sets already matches.
 		if c.Timing.Or(have) == have {
 			continue
 		}
@@ -144,6 +148,7 @@ func (m *Manager) checkTimings(clusters []*cluster.Cluster) error {
 }
 
 // merge makes an existing cluster of the file equal to c, with as few edits as possible.
+// If that changes the file and replace is false, it fails, and the caller discards the edit.
 func (i *Import) merge(f *conf.File, c *cluster.Cluster, replace bool) error {
 	before := f.Bytes()
 	err := f.Put(c)

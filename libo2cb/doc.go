@@ -47,4 +47,15 @@
 //   - compare: differences between the configurations of the nodes
 //   - doctor: common causes of trouble, each with its fix
 //   - metrics: the state of a node in the text format of Prometheus
+//
+// # Terms
+//
+// The stack is the kernel's O2CB modules with their pseudo file systems. The kernel's cluster is the one that is
+// registered in configfs, and the local node is this machine's node in it. A region is the heartbeat area of one
+// volume, and is named by the volume's UUID. In local mode each mounted volume runs its own region. In global mode the
+// configuration lists the regions, and they run while the cluster is online. The dead time is how long a node may miss
+// its heartbeats before the others declare it dead. A lock domain is a named set of cluster-wide locks, and is idle if
+// no process has it open. A finding is an error or a warning about a file.
+//
+// In the code, have is the kernel's current cluster and want is the desired one. For both, nil means no cluster.
 package libo2cb

@@ -124,7 +124,7 @@ func (d *DryRun) StopHeartbeat(ctx context.Context, target string) (Heartbeat, e
 		return Heartbeat{}, &heartbeat.Error{Op: "stop", Cluster: have.Name, Region: name, Err: heartbeat.ErrNotRunning}
 	}
 	users, _, err := keeper.References(name)
-	if err == nil && users < 2 {
+	if err == nil && users < 2 { // the caller is the last user, so the region would stop
 		err = m.checkRegionUnused(ctx, have, *region)
 	}
 	return Heartbeat{Region: name, Device: region.Device, References: users}, err
@@ -141,6 +141,7 @@ func (m *Manager) checkRegionUnused(ctx context.Context, have *cluster.Cluster, 
 	if err != nil {
 		return err
 	}
+	// Find the mounts of the region's own volume.
 	device, names := compare.DeviceNumber(m.root, r.Device), []string{"/dev/" + r.Device}
 	for _, mount := range mounts {
 		if mount.Device == device { // it may name the disk by a link, as in /dev/mapper
@@ -152,6 +153,7 @@ func (m *Manager) checkRegionUnused(ctx context.Context, have *cluster.Cluster, 
 			in.Mounts = append(in.Mounts, v)
 		}
 	}
+	// Open lock domains need the region if it is the last one, or if another node depends on it to see this node.
 	if len(users.Domains) > 0 {
 		remaining := slices.DeleteFunc(slices.Clone(have.Regions), func(o cluster.Region) bool {
 			return o.Name == r.Name || o.Device == ""
@@ -270,6 +272,7 @@ func (m *Manager) previewEvict(
 	if err != nil {
 		return nil, nil, err
 	}
+	// In local mode an unmount stops its own region. Evict stops only the regions without a mount.
 	for _, r := range have.Regions {
 		device := compare.DeviceNumber(m.root, r.Device)
 		mounted := slices.ContainsFunc(mounts, func(v procfs.Mount) bool { return v.Device == device })

@@ -47,11 +47,13 @@ const DefaultGrace = evict.DefaultGrace
 // long before that to release their locks. If grace is 0, there is no pause between the stages.
 var NewLadder = evict.NewLadder
 
-// Evict ends all use of the cluster, so that [Manager.Offline] can follow. It cancels the late mounts, sends SIGTERM to
+// Evict ends all use of the cluster, so that [Manager.Offline] can follow. It cancels the late mounts, which are
+// mounts that wait in the background for a disk or for the cluster. It sends SIGTERM to
 // each running mount.ocfs2, and waits up to the dead time for these. It then asks processes to
 // release their locks, terminates and then kills those that use a volume or a lock domain, and
 // unmounts the volumes. In local mode it leaves the lock domains before the unmounts, and stops the
-// regions after them. The volumes and regions that the fewest nodes use go first. Each stage applies only to the users that remain from the previous one.
+// regions after them. The volumes and regions that the fewest nodes use go first.
+// Each stage applies only to the users that remain from the previous one.
 //
 // The name must be empty or match the kernel's cluster. Evict returns its actions in order, even if
 // it fails. If observe is not nil, it is called before each action. Evict needs root.
@@ -84,6 +86,7 @@ func (m *Manager) Evict(ctx context.Context, name string, ladder Ladder, observe
 func (m *Manager) ForceOffline(
 	ctx context.Context, name string, ladder Ladder, observe func(Eviction),
 ) ([]Eviction, Report, error) {
+	// Offline runs once: inside the eviction, while new users are still held off, or else below.
 	offline := sync.OnceValues(func() (Report, error) { return m.Offline(ctx, name) })
 	options := m.eviction(ladder, observe)
 	options.Then = func() { _, _ = offline() } // its results are returned below
@@ -113,6 +116,7 @@ func (m *Manager) evict(ctx context.Context, name string, options evict.Options)
 	return evict.Run(ctx, options)
 }
 
+// eviction returns the options with which package evict works on this Manager's system.
 func (m *Manager) eviction(ladder Ladder, observe func(Eviction)) evict.Options {
 	return evict.Options{
 		Root:    m.root,

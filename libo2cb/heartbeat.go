@@ -97,7 +97,7 @@ func (m *Manager) Keeper() (*heartbeat.Keeper, error) {
 //
 // If the volume is being mounted, StopHeartbeat first waits for the end of that mount.
 //
-// It waits for other changes of the cluster ([ErrLocked]) only for such a region.
+// It waits for other changes of the cluster ([ErrLocked]) only for a region that lock domains may need.
 func (m *Manager) StopHeartbeat(ctx context.Context, target string) (region string, stopped bool, err error) {
 	keeper, name, err := m.keeper()
 	if err != nil {
@@ -114,7 +114,8 @@ func (m *Manager) StopHeartbeat(ctx context.Context, target string) (region stri
 	return region, stopped, err
 }
 
-// regionToStop is [RegionOf], but also finds the region that still runs on an overwritten or failed device.
+// regionToStop is [RegionOf], but also finds the region that still runs on an overwritten or failed device. If regions
+// run on the device and none has the UUID on its disk, it returns the first of them.
 func (m *Manager) regionToStop(target string) (string, error) {
 	region, err := RegionOf(target)
 	device := targetOf(target).Device

@@ -11,8 +11,9 @@ import (
 	"github.com/o2cb-go/o2cb/internal/reexec"
 )
 
-// retryStop is the process that repeats the stop of a kept heartbeat. It inherits its caller's rights. The service
-// o2cb-fence could not do this job, because it cannot see which processes hold locks.
+// retryStop names the process that repeats the stop of a region which locks still needed when its last user left. The
+// process inherits its caller's rights. The service o2cb-fence could not do this job, because it cannot see which
+// processes hold locks.
 const retryStop = "o2cb-kept"
 
 func init() {

@@ -90,11 +90,11 @@ type Options struct {
 type Manager struct {
 	root          string
 	config        string
-	file          *conf.File
+	file          *conf.File // nil: read the file at config
 	localNode     string
 	permissive    bool
 	skipLocks     bool
-	defaults      cluster.Timing
+	defaults      cluster.Timing // Options.Timing
 	undoOptions   UndoOptions
 	assumeOffline bool // ignore the kernel's cluster; see [DryRun.CheckOnline]
 	log           logrus.FieldLogger
@@ -102,7 +102,7 @@ type Manager struct {
 	stack         *stack.Stack
 	usage         *usage.View
 	operations    *operation.Runner
-	addresses     func() ([]netip.Prefix, error)
+	addresses     func() ([]netip.Prefix, error) // hostAddresses, except in tests
 }
 
 // New returns a Manager. It does not access the system.
@@ -212,6 +212,7 @@ func (m *Manager) change(
 	defer explain(name, &err)
 	makePlan := func(ctx context.Context, have *cluster.Cluster) (*plan.Plan, error) {
 		want, err := desired(ctx, have)
+		// desired returns have itself if there is nothing to change.
 		if err != nil || want == have {
 			return &plan.Plan{Have: have, Want: have}, err
 		}

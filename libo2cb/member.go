@@ -12,6 +12,9 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/plan"
 )
 
+// The methods in this file make one change to the kernel's cluster: they create or remove the cluster, or add or
+// remove a node. Each takes a function commit, which saves the same change in the configuration file.
+
 // Registered returns the kernel's cluster, or nil if there is none or the stack is not loaded. It
 // changes and loads nothing, and needs no privilege.
 func (m *Manager) Registered() (*cluster.Cluster, error) {
@@ -91,6 +94,7 @@ func (m *Manager) RemoveCluster(ctx context.Context, name string, commit func() 
 	return m.change(ctx, "remove cluster "+name, desired, commit)
 }
 
+// notOnline returns the error for a cluster that is not the kernel's. have is the kernel's cluster, or nil.
 func notOnline(name string, have *cluster.Cluster) error {
 	e := &NotOnlineError{Name: name}
 	if have != nil {
@@ -102,6 +106,7 @@ func notOnline(name string, have *cluster.Cluster) error {
 // markIfLocal returns n, marked when it is the node of this machine.
 func (m *Manager) markIfLocal(n cluster.Node) (cluster.Node, error) {
 	n.Local = false
+	// Look for the local node in a cluster that has only n. If it is not found there, n is another machine.
 	marked, err := m.markLocal(&cluster.Cluster{Nodes: []cluster.Node{n}})
 	if errors.Is(err, cluster.ErrNoLocalNode) || errors.As(err, new(*UnknownNodeError)) {
 		return n, nil

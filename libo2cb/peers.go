@@ -60,6 +60,7 @@ func (m *Manager) Peers(ctx context.Context, o PeerOptions) (_ PeerReport, err e
 	if err != nil {
 		return report, err
 	}
+	// A node that differed last time keeps that result if it could not be asked now.
 	for _, saved := range m.differing() {
 		i := slices.IndexFunc(report.Peers, func(p Peer) bool { return p.Name == saved.Name })
 		unanswered := i >= 0 && report.Peers[i].State == PeerUnknown
@@ -82,7 +83,8 @@ func (m *Manager) Publish(ctx context.Context, o PeerOptions) (_ PeerReport, err
 // differingFile holds the peers that differed in the last comparison.
 const differingFile = "run/o2cb/differing.json"
 
-// saveDiffering ignores errors: only root can write the file, and the caller has its result anyway.
+// saveDiffering saves those of the peers that differ, or removes the file if none does. It ignores errors: only root
+// can write the file, and the caller has its result anyway.
 func (m *Manager) saveDiffering(all []Peer) {
 	path := rootpath.JoinNoFollow(m.root, differingFile)
 	differing := slices.DeleteFunc(slices.Clone(all), func(p Peer) bool { return p.State != PeerDiffers })
@@ -94,6 +96,7 @@ func (m *Manager) saveDiffering(all []Peer) {
 	_ = smallfile.Write(path, text, 0o644)
 }
 
+// differing returns the peers that saveDiffering has saved, or nil if the file is missing or unreadable.
 func (m *Manager) differing() (saved []Peer) {
 	text, err := os.ReadFile(rootpath.JoinNoFollow(m.root, differingFile))
 	if err != nil || json.Unmarshal(text, &saved) != nil {
@@ -102,6 +105,7 @@ func (m *Manager) differing() (saved []Peer) {
 	return saved
 }
 
+// peers publishes this node's record. With ask it also reads those of the other nodes, and compares them.
 func (m *Manager) peers(ctx context.Context, o PeerOptions, ask bool) (PeerReport, error) {
 	q := compare.Inquiry{Options: o, Root: m.root, Users: m.usage, DLMFS: m.stack.DLMFS, HoldOff: m.holdOff,
 		Look: func() (*cluster.Cluster, peers.Record, error) {

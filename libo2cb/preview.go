@@ -51,6 +51,7 @@ func (m *Manager) Plan(ctx context.Context, name string) (_ *Preview, err error)
 	if err != nil {
 		return nil, err
 	}
+	// kernel is nil if configfs is not mounted. The stack counts as loaded if its clusters can be listed.
 	if kernel != nil {
 		_, err := kernel.Clusters()
 		p.Loaded = err == nil
@@ -100,6 +101,7 @@ func (m *Manager) used(ctx context.Context) bool {
 	return err == nil && slices.ContainsFunc(domains, func(d Domain) bool { return d.Name != peers.DomainName })
 }
 
+// inSync reports whether Online would have nothing to do: no step, no module to load, and nothing to repair.
 func (p *Preview) inSync() bool {
 	needsRepair := p.wasInterrupted() || len(p.Broken) > 0
 	return p.Plan.Empty() && p.Loaded && !needsRepair

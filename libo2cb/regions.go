@@ -15,6 +15,8 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/plan"
 )
 
+// This file starts and stops the heartbeat regions of a cluster in global mode. For local mode, see heartbeat.go.
+
 // ErrNoRegions means that the configuration has no heartbeat region to start.
 var ErrNoRegions = errors.New("the configuration has no heartbeat region for the cluster (o2cb add-heartbeat)")
 

@@ -48,6 +48,7 @@ func readRegion(ctx context.Context, c *ClusterStatus, r *RegionStatus, reader f
 	if err != nil {
 		return
 	}
+	// Find the nodes that write heartbeats. If the kernel has not listed them, watch the blocks for changes.
 	var seen beat.Seen
 	if r.Beating != nil {
 		seen, err = recentHeartbeats(ctx, cmd)
@@ -62,6 +63,7 @@ func readRegion(ctx context.Context, c *ClusterStatus, r *RegionStatus, reader f
 			err = nil
 		}
 	}
+	// After a timeout, report that the disk does not answer, unless this node's heartbeats show that it is only slow.
 	if silence := time.Since(cmp.Or(seen.At, began)); errors.Is(err, context.DeadlineExceeded) {
 		if r.AgeMS != nil { // the kernel's value also covers the time before this read
 			silence = time.Duration(*r.AgeMS) * time.Millisecond
@@ -76,14 +78,16 @@ func readRegion(ctx context.Context, c *ClusterStatus, r *RegionStatus, reader f
 		r.Problem = fmt.Sprintf("the disk has not answered for %d s; a node that cannot write to it for %d s resets itself",
 			int(silence.Round(time.Second).Seconds()), c.Timing.DeadTimeS)
 	}
+	// Report the writers that are not in the cluster.
 	if err == nil {
 		r.Problem = beat.Strangers(c.Name, seen.Beating, func(number int) bool {
 			return slices.ContainsFunc(c.Nodes, func(n NodeStatus) bool { return n.Number == number })
 		})
 	}
+	// Report the writers with another sector size. This problem replaces an earlier one.
 	for _, other := range seen.OtherSectors {
 		if slices.Contains(r.Beating, other.Number) {
-			continue // it has crashed, and returned with the right disk
+			continue // the node has crashed, and has returned with the right sector size
 		}
 		name := fmt.Sprint("node ", other.Number)
 		if i := slices.IndexFunc(c.Nodes, func(n NodeStatus) bool { return n.Number == other.Number }); i >= 0 {

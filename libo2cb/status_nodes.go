@@ -22,6 +22,7 @@ const (
 // joining or has just lost power looks like one behind a firewall.
 func (m *Manager) addServiceView(st *Status, have *cluster.Cluster) {
 	c, service := st.Cluster, st.Fencing
+	// This node has just joined if all its heartbeat threads are new or not yet started.
 	hasJustJoined := len(c.Regions) > 0
 	for i := range c.Regions {
 		r := &c.Regions[i]
@@ -33,12 +34,14 @@ func (m *Manager) addServiceView(st *Status, have *cluster.Cluster) {
 	if len(c.Regions) > 0 && !procfs.New(m.root).HasHostPIDs() { // the PIDs of the threads mean nothing here
 		hasJustJoined = service.Running && service.Beating == nil
 	}
+	// silences has, by node number, how long each connection has been silent.
 	var silences map[int]time.Duration
 	if len(service.Overdue) > 0 && m.root == "/" {
 		silences, _ = o2net.Silences(have) // without them, the retransmissions show the silence a little later
 	}
 	for i := range c.Nodes {
 		n := &c.Nodes[i]
+		// Beating is nil until the service has seen this node's own heartbeats for some seconds.
 		isNew := service.Beating != nil && !slices.Contains(service.Established, n.Number)
 		n.Joining = n.closed && (hasJustJoined || isNew)
 		if silences[n.Number] > time.Duration(c.Timing.KeepaliveDelayMS)*time.Millisecond+keepaliveTolerance {
@@ -78,6 +81,7 @@ func (s Status) SilentNodes() (names []string) {
 	for _, n := range s.Cluster.Nodes {
 		isFenced := slices.ContainsFunc(s.Fencing.Fenced, func(e fence.Event) bool { return e.Node == n.Name })
 		hasStopped := s.IsLate(n) || n.Live != nil && !*n.Live
+		// If the service reports on every region, its list of writers replaces the kernel's view.
 		if len(s.Fencing.Beating) == len(s.Cluster.Regions) {
 			hasStopped = !slices.Contains(beating, n.Number)
 		}

@@ -16,7 +16,7 @@ import (
 // heartbeat region. One of the two fields is set.
 type Target struct {
 	Device string // path
-	Region string // a UUID is in the kernel's form
+	Region string // the UUID in the kernel's form: upper case, without dashes
 }
 
 // DeviceTarget returns the Target for the path of a device. The path need not contain a slash.

@@ -14,6 +14,9 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/stack"
 )
 
+// An operation is one change of the kernel's cluster, such as online or offline. The journal records its steps
+// (package plan). An undo takes those steps backwards.
+
 // ErrNothingToUndo means that no operation since the last boot can be undone.
 var ErrNothingToUndo = errors.New("nothing to undo")
 
@@ -23,14 +26,14 @@ var (
 	errNoChange  = fmt.Errorf("%w: the cluster has not changed since this machine booted", ErrNothingToUndo)
 )
 
-// nothingToUndo returns the reason why there is nothing to undo. filed is the last operation if
+// nothingToUndo returns the reason why there is nothing to undo. withFileEdit is the last operation if
 // that also changed the configuration file, and nil otherwise.
-func nothingToUndo(filed *plan.Failure) error {
-	if filed == nil {
+func nothingToUndo(withFileEdit *plan.Failure) error {
+	if withFileEdit == nil {
 		return errNoChange
 	}
 	return fmt.Errorf("%w: the last change, %s, is in the configuration file too; take it back there, then type: o2cb_ctl apply",
-		ErrNothingToUndo, filed.Operation)
+		ErrNothingToUndo, withFileEdit.Operation)
 }
 
 // FailedSinceError reports that the last operation failed and left no changes, so an undo would
@@ -136,19 +139,22 @@ func (m *Manager) findUndoTarget(have *cluster.Cluster, o UndoOptions) (*undoTar
 	if err != nil {
 		return nil, err
 	}
-	i, err := journal.Read()
+	interrupted, err := journal.Read()
 	if err != nil {
 		return nil, err
 	}
 	var last *plan.Entry
 	switch {
-	case i == nil:
+	case interrupted == nil:
 		last, err = journal.Last()
-	case i.AllStand() && i.Commit == nil: // finished, but its journal was not closed
-		last = &i.Entry
-	case i.AllStand() && operation.Committed(i.Entry):
+	case interrupted.AllStand() && interrupted.Commit == nil:
+		// The operation took all its steps and had no file to edit. Only its journal was not closed.
+		last = &interrupted.Entry
+	case interrupted.AllStand() && operation.Committed(interrupted.Entry):
+		// The operation has also edited the configuration file, so it cannot be undone. last stays nil.
 	default:
-		return &undoTarget{i.Entry, i.Taken()}, nil
+		// The operation is really incomplete. Revert the steps that it took.
+		return &undoTarget{interrupted.Entry, interrupted.Taken()}, nil
 	}
 	switch {
 	case err != nil:
@@ -156,6 +162,7 @@ func (m *Manager) findUndoTarget(have *cluster.Cluster, o UndoOptions) (*undoTar
 	case last == nil:
 		return nil, nothingToUndo(journal.LastFiled())
 	case !plan.Equal(have, last.Plan.Want):
+		// The cluster has changed since, so the reversed steps would not fit.
 		return nil, fmt.Errorf("%s by process %d cannot be taken back: %w; edit cluster.conf instead, and type: o2cb_ctl plan",
 			last.Operation, last.PID, plan.ErrStale)
 	}

@@ -41,7 +41,7 @@ func Untrusted(ctx context.Context, o Options) cluster.Findings {
 	ctx, cancel := context.WithTimeout(ctx, trustCheckTimeout)
 	defer cancel()
 	var found cluster.Findings
-	var places []string
+	var places []string // already reported; each gets one warning
 	// Check the two lists separately, so that a hang in the second does not hide the first.
 	for _, paths := range []func(string) []string{fixedPaths, namedPaths} {
 		all, _ := patience.Until(ctx, func() ([]*trust.Violation, error) { // other checks report what hangs
@@ -61,7 +61,7 @@ func Untrusted(ctx context.Context, o Options) cluster.Findings {
 	return found
 }
 
-// fixedPaths returns trustedPaths on the machine at root.
+// fixedPaths returns trustedPaths on the machine at root, with their patterns expanded.
 func fixedPaths(root string) (paths []string) {
 	for _, pattern := range trustedPaths {
 		pattern = filepath.Join(root, pattern)

@@ -93,8 +93,8 @@ func (m *Manager) silentNodes() (names []string, err error) {
 	return names, nil
 }
 
-// LockNames returns the sorted names of the locks that this node knows, by domain and without
-// gates. Like Locks, it waits at most a second for each answer of the kernel.
+// LockNames returns the sorted names of the locks that this node knows, by domain. It omits the
+// gates, which are auxiliary locks of libo2dlm. Like Locks, it waits at most a second for each answer of the kernel.
 func (m *Manager) LockNames(ctx context.Context) (_ map[string][]string, err error) {
 	defer explain("lock names", &err)
 	return m.usage.LockNames(ctx)

@@ -10,6 +10,9 @@ import (
 	"github.com/o2cb-go/o2cb/internal/klog"
 )
 
+// This file searches the kernel's log for the line that explains why a volume has failed or is not mounted. Each
+// search reads the log from its oldest line, and starts again at a later successful mount.
+
 // The messages are those of fs/ocfs2/super.c, fs/ocfs2/stack_o2cb.c, fs/jbd2/journal.c and fs/fs_parser.c.
 // Only the beginning of a line counts: see package klog.
 const (
@@ -23,7 +26,7 @@ type disk struct {
 	number string // "253:3"
 }
 
-// namedAfter reports whether a line has the disk's number after a prefix.
+// namedAfter reports whether a line begins with prefix, followed by the disk's number in the form "253,3)".
 func (d disk) namedAfter(prefix, text string) bool {
 	return strings.HasPrefix(text, prefix+strings.Replace(d.number, ":", ",", 1)+")")
 }
@@ -60,7 +63,8 @@ func checksumError(log []klog.Line) (first string) {
 		switch {
 		case strings.HasPrefix(line.Text, logMounted), strings.HasPrefix(line.Text, logUnmounted):
 			first = ""
-		case strings.HasPrefix(origin, "(mount"): // it may have tried another disk
+		case strings.HasPrefix(origin, "(mount"):
+			// The error is from a mount attempt, which may have been for another disk.
 		case first == "" && strings.HasPrefix(origin, "(") && strings.HasPrefix(message, "Fixed CRC32 failed:"):
 			first = line.Text
 		}
@@ -73,7 +77,8 @@ func coversMount(log []klog.Line, d disk) bool {
 	return slices.ContainsFunc(log, func(line klog.Line) bool { return d.namedAfter(logMounted, line.Text) })
 }
 
-// mountFailure returns the last line that can explain why a volume is not mounted.
+// mountFailure returns the last line that can explain why a volume is not mounted: an error, or else its unmount. It
+// returns "" if there is none. options are the volume's mount options from fstab.
 func mountFailure(log []klog.Line, d disk, options []string) string {
 	var reason, unmounted string
 	unnamed := false // the reason names neither the disk nor an option
@@ -84,7 +89,8 @@ func mountFailure(log []klog.Line, d disk, options []string) string {
 			reason, unmounted = "", ""
 		case d.namedAfter(logUnmounted, text):
 			unmounted, unnamed = text, false
-		case strings.HasPrefix(text, logUnmounted) && unnamed: // a failed mount of another disk can end like this
+		case strings.HasPrefix(text, logUnmounted) && unnamed:
+			// Another disk was unmounted. A failed mount can end like this, so the reason may belong to that disk.
 			reason = ""
 		case d.failed(text):
 			reason, unnamed = text, false

@@ -69,6 +69,7 @@ func watchBlocks(ctx context.Context, read func(context.Context) (Reading, error
 		if err != nil {
 			return seen, err
 		}
+		// -1 is the number of no node: this reader has no block of its own.
 		region.Observe(-1, now.Slots, now.At, now.At)
 		first = cmp.Or(first, now.At)
 		nodes, all := writersSince(&region, first)
@@ -78,6 +79,7 @@ func watchBlocks(ctx context.Context, read func(context.Context) (Reading, error
 				seen.Late = append(seen.Late, s.Number)
 			}
 		}
+		// Stop early if no node is in doubt, and this is not the first reading.
 		complete := all && !now.undecided && now.At.After(first)
 		if complete || now.At.Sub(first) >= liveness.QuietTime {
 			return seen, nil
@@ -93,6 +95,7 @@ func watchBlocks(ctx context.Context, read func(context.Context) (Reading, error
 func writersSince(r *liveness.Region, t time.Time) (nodes []int, all bool) {
 	all = true
 	for node, b := range r.Blocks {
+		// Prior is zero until the block has changed between two readings.
 		if b.Generation != 0 && !b.Prior.IsZero() && b.Changed.After(t) {
 			nodes = append(nodes, node)
 		} else if b.Generation != 0 {

@@ -34,11 +34,13 @@ type Watch struct {
 	Booted time.Time
 	// Expired reports whether the block of another node is known not to have changed for its dead time. It may be nil.
 	Expired func(volume.Slot) bool
-	// Wrote reports whether this boot has written a block, which is then a copy in a snapshot. It may be nil.
+	// Wrote reports whether this machine has written a block since it booted. Such a block is a copy in a snapshot of
+	// another volume. Wrote may be nil.
 	Wrote func(volume.Slot) bool
 }
 
-// candidate is the block of a node that has not stopped cleanly.
+// candidate is a block that may belong to an intruder, because its writer has not stopped cleanly. Only a change of
+// the block proves that.
 type candidate struct {
 	area cluster.Area
 	slot volume.Slot
@@ -59,6 +61,7 @@ func Intruders(ctx context.Context, r io.ReaderAt, v *volume.Volume, w Watch) ([
 	if err != nil {
 		return nil, err
 	}
+	// Another node's block that has already been watched for its dead time needs no second wait.
 	candidates = slices.DeleteFunc(candidates, func(c candidate) bool {
 		return c.slot.Number != w.Own && w.Expired != nil && w.Expired(c.slot)
 	})
@@ -67,6 +70,7 @@ func Intruders(ctx context.Context, r io.ReaderAt, v *volume.Volume, w Watch) ([
 		if patience.Sleep(ctx, watchPause) != nil {
 			return nil, ctx.Err()
 		}
+		// Take the time before the read, so that a slow read does not count as time without a change.
 		elapsed := time.Since(begin)
 		found, err := rewritten(r, candidates)
 		if err != nil || len(found) > 0 {
@@ -107,9 +111,11 @@ func (w Watch) waitTime(s volume.Slot, now time.Time) time.Duration {
 	age := now.Sub(written)
 	leftByOwnCrash := s.Number == w.Own && written.Before(w.Booted)
 	copied := s.Number == w.Own && w.Wrote != nil && w.Wrote(s)
+	// The block seems abandoned. It is still watched for longer than a healthy node takes between two heartbeats.
 	if age > dead || leftByOwnCrash || copied {
 		return liveness.QuietTime
 	}
+	// The block is recent. Wait for the rest of its dead time. A time stamp in the future counts as age 0.
 	return max(liveness.QuietTime, dead-max(age, 0))
 }
 

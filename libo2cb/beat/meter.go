@@ -11,8 +11,8 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
 )
 
-// writtenAt estimates when a block was written. The writer's clock counts whole seconds and can step, so the readings
-// before and after the change limit the result.
+// writtenAt estimates when a block was written, by this node's clock. The block's time stamp counts whole seconds, and
+// the writer's clock can step. So the result is kept between the readings before and after the change.
 func writtenAt(b liveness.Block) time.Time {
 	age := max(0, b.Changed.Sub(liveness.WallTime(b.Slot)))
 	return b.Changed.Add(-min(age, b.Changed.Sub(b.Prior)))
@@ -27,12 +27,12 @@ type blockSource interface {
 // meter measures on the disk how long ago this node wrote its block of a region.
 // If the disk hangs, a measurement returns when its context ends, and the age keeps growing.
 type meter struct {
-	node   int
-	start  func() (blockSource, error)
+	node   int                         // this node's number
+	start  func() (blockSource, error) // starts a reader of the region
 	now    func() time.Time
-	source blockSource
-	region liveness.Region
-	wrote  time.Time // this node's last heartbeat; until that is known, the first measurement
+	source blockSource     // nil until the first reading, and after the reader has ended
+	region liveness.Region // what the readings have shown so far
+	wrote  time.Time       // this node's last heartbeat; until that is known, the first measurement
 }
 
 // measure returns the time since the last heartbeat. problem is the error of a

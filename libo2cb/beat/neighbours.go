@@ -39,17 +39,21 @@ func (n *neighbour) observe(b liveness.Block, at time.Time, silentAfter time.Dur
 	before := *n
 	n.Block, n.silent = b, n.silent && b.Slot == before.Slot
 	overdue := b.Slot == before.Slot && b.Beating() && at.Sub(writtenAt(b)) >= silentAfter
+	// The first match wins. The cases for a heartbeat that has ended come before those for one that runs.
 	switch {
 	case before.Generation == 0:
+		// The node had no running heartbeat at the last reading, or this is the first reading.
 	case b.Fenced():
 		return fenced
 	case b.Cleared():
+		// The node has crashed, and its next boot has ended the old heartbeat.
 		return returned
 	case b.Stopped() && before.Beating():
 		return left
 	case b.Stopped():
-		// A node can leave and rejoin between two readings. So a new generation means a reset only after a silence.
+		// The node has stopped, but this monitor never saw it write.
 	case b.Generation != before.Generation && b.Prior.Sub(before.Changed) >= liveness.QuietTime:
+		// A node can leave and rejoin between two readings. So a new generation means a reset only after a silence.
 		return returned
 	case before.silent && !n.silent:
 		return resumed
@@ -106,6 +110,8 @@ func (m *Monitor) logNeighbour(what change, node string, r cluster.Region, last 
 // Strangers describes the nodes that write heartbeats to a region but are not in its cluster, or
 // returns "" if there are none. They are dangerous, because this node would replay their journals
 // while they are alive.
+//
+// beating has the numbers of the writers. has reports whether the cluster has a node with a number.
 func Strangers(clusterName string, beating []int, has func(number int) bool) string {
 	unknown := slices.DeleteFunc(slices.Clone(beating), has)
 	if len(unknown) == 0 {

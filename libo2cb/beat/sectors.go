@@ -16,18 +16,20 @@ import (
 //
 // It ignores errors, because [Blocks.Read] reports those of the disk.
 type sectorWatch struct {
-	pending  []candidate
-	deadline time.Time
+	pending  []candidate // the blocks with an old time stamp that are being watched
+	deadline time.Time   // a block that is unchanged until then is from a dead node
 }
 
 // begin returns the nodes with a recent time stamp, and starts watching the others.
 func (w *sectorWatch) begin(r io.ReaderAt, v *volume.Volume) (found []Intruder) {
 	w.pending = nil
+	// The first layout is this node's own.
 	for _, area := range layouts(v)[1:] {
 		slots, _ := volume.ReadSlots(r, area)
 		for _, s := range slots {
 			switch {
 			case !s.Valid || s.Generation == 0:
+				// The block has no running heartbeat.
 			case time.Since(liveness.WallTime(s)).Abs() < s.DeadTime:
 				found = append(found, Intruder{Number: s.Number, BlockBytes: area.BlockBytes})
 			default:
@@ -49,4 +51,5 @@ func (w *sectorWatch) poll(r io.ReaderAt) []Intruder {
 	return found
 }
 
+// undecided reports whether a later poll may still find a node.
 func (w *sectorWatch) undecided() bool { return len(w.pending) > 0 }

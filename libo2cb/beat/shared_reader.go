@@ -18,6 +18,9 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
+// A Monitor reads all its regions through one child process. The parent writes a regionRequest as a line of JSON to
+// the child, and the child replies with a regionAnswer of the same ID. Answers can arrive in any order.
+
 const readRegionsJob = "o2cb_ctl read-regions"
 
 func init() {
@@ -28,19 +31,21 @@ func init() {
 	})
 }
 
+// regionRequest asks the child to read the blocks of one region.
 type regionRequest struct {
-	ID             int
+	ID             int // identifies the sharedRegion
 	Device, Region string
 	Area           *cluster.Area // of the last answer; without it the superblock is read first
 }
 
+// regionAnswer is the child's reply to a regionRequest.
 type regionAnswer struct {
 	ID    int
 	Area  *cluster.Area // nil after an error
 	Slots []volume.Slot
 	reexec.Failure
 
-	at time.Time // of its arrival
+	at time.Time // when the answer arrived in the parent
 }
 
 // serveRegions answers each request on its own goroutine, so that a hung disk delays no other.
@@ -84,11 +89,12 @@ type sharedReader struct {
 	lastID int
 }
 
+// sharedChild is a child process that runs serveRegions.
 type sharedChild struct {
 	process  *os.Process
 	requests io.Writer
-	ended    chan struct{}
-	regions  map[int]*sharedRegion
+	ended    chan struct{}         // closed when the child's output has ended
+	regions  map[int]*sharedRegion // the open regions, by ID
 }
 
 // sharedRegion is a blockSource. Like a [BlockReader], it has at most one pending request.
@@ -100,6 +106,7 @@ type sharedRegion struct {
 	pending bool
 }
 
+// open returns a reader for one region. It starts the child if none runs.
 func (s *sharedReader) open(device, region string) (blockSource, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -139,7 +146,7 @@ func (s *sharedReader) deliver(child *sharedChild, out io.Reader) {
 		if err != nil {
 			s.kill(child)
 		} else if r := child.regions[a.ID]; r != nil {
-			r.answers <- a
+			r.answers <- a // never blocks: the channel has room for the answer to the one pending request
 		}
 		s.mu.Unlock()
 	}
@@ -153,6 +160,7 @@ func (s *sharedReader) kill(child *sharedChild) {
 	}
 }
 
+// Read is like [BlockReader.Read].
 func (r *sharedRegion) Read(ctx context.Context) (Reading, error) {
 	if !r.pending {
 		r.pending = true
@@ -169,6 +177,7 @@ func (r *sharedRegion) Read(ctx context.Context) (Reading, error) {
 	}
 }
 
+// Close closes the region, and kills the child if that was its last one.
 func (r *sharedRegion) Close() {
 	r.reader.mu.Lock()
 	defer r.reader.mu.Unlock()

@@ -11,6 +11,9 @@ import (
 
 // Private reports whether some user who can reach the directory base cannot read the file at path.
 // A file that cannot be examined is private.
+//
+// That is so if others may not read the file, or may not search a directory above it. The directories that also lead
+// to base do not count, because such a user has already passed them.
 func Private(path, base string) bool {
 	path, err := resolve(path)
 	if err != nil || !othersMay(path, 0o004) {
@@ -36,6 +39,7 @@ func resolve(path string) (string, error) {
 	return filepath.EvalSymlinks(path)
 }
 
+// othersMay reports whether a file has a permission bit for others: 0o004 to read, or 0o001 to search a directory.
 func othersMay(path string, permission os.FileMode) bool {
 	info, err := os.Stat(path)
 	return err == nil && info.Mode()&permission != 0

@@ -2,6 +2,17 @@
 
 // Package await decides when clinit --wait ends, and with which result. It reads the state of package placement, so
 // the group's owner and all other nodes give the same answer.
+//
+// A wait is polled until it returns a [Result]. Throughout the package, a nil *Result means that the wait continues. A
+// wait does not give up on a condition that may pass by itself, until that condition has persisted for some time.
+//
+// The package uses these words:
+//   - A group is a set of services, and its level, such as run or stop, selects those that run.
+//   - The owner or holder of a cluster group is the node that runs it. A guest is a group that is a virtual machine.
+//   - A group has settled when its start or stop has ended, successfully or not.
+//   - A survey checks that the addresses, units and daemons of the groups really exist (package engine).
+//   - A stray is a unit or an address of a group that is active where the group does not run.
+//   - A drain moves all cluster groups off a node.
 package await
 
 import (
@@ -37,8 +48,8 @@ const (
 type Request struct {
 	Goal               Goal
 	Group, Level, Node string
-	Groups             []string // Returned sets them
-	ID                 uint64
+	Groups             []string // for Evacuated; a wait for Returned sets them itself
+	ID                 uint64   // of the restart, for Restarted
 
 	// HasTimeout is set if the client has a timeout. The wait then continues even if only another command can reach the
 	// goal.
@@ -50,11 +61,11 @@ type Refusal int
 
 // The refusals.
 const (
-	UnknownGroup Refusal = iota + 1
-	Superseded           // another level, Result.Level, was requested during the wait
-	Stuck                // a group cannot leave its node
-	Impossible
-	NotMigrated // a guest keeps running on its node
+	UnknownGroup Refusal = iota + 1 // the table has no such group; the zero Refusal means none
+	Superseded                      // another level, Result.Level, was requested during the wait
+	Stuck                           // a group cannot leave its node
+	Impossible                      // Result.Why has the reason
+	NotMigrated                     // a guest keeps running on its node
 )
 
 // Result ends a wait. Without a Refusal, State says whether the group works.
@@ -62,7 +73,7 @@ type Result struct {
 	Refusal Refusal
 	State   group.State
 	Node    string // the group's owner
-	Level   string
+	Level   string // the newly requested level, with Superseded
 	Why     string
 }
 
@@ -79,7 +90,7 @@ type Wait struct {
 	// Since when each condition has been true, for the conditions that this poll and the previous one have found.
 	conditions, previous map[string]time.Time
 
-	survey  uint64                   // the number of the survey that must finish before a success
+	survey  uint64                   // the number of the survey that must finish before a success; 0: none is requested yet
 	crashes map[string]crashBaseline // by group
 
 	oldFailures map[string]string // the failures of migrations from before the wait, by group
@@ -156,6 +167,8 @@ func (w *Wait) surveyed() bool {
 const maxStale = 5 * time.Minute
 
 // persists reports whether a condition has been true for so long that it will not change without a command.
+// condition is any text that identifies it. Each call also records that the condition is true now, so the time starts
+// again after a poll that does not make the call.
 func (w *Wait) persists(condition string) bool {
 	// A stall, a forming cluster or a stale view restarts the clock.
 	forming := !w.p.Formed() && !w.p.View().Joined.IsZero()
@@ -191,15 +204,20 @@ func (w *Wait) atLevel(g engine.Group) *Result {
 	}
 	level, state := w.p.Status(g)
 	obstacle := w.p.Obstacle(g)
+	// The cluster group has not settled at the level. Decide whether it still can. A case without a result continues
+	// the wait.
 	switch {
 	case slices.Contains(w.p.View().Hung, placed.Holder):
 		return w.refuseHung(placed.Holder)
 	case !w.persists(fmt.Sprint(placed.Holder, level, state, placed.HolderUnknown, obstacle)) || placed.HolderUnknown:
+		// The state has changed recently, or the holder is not known.
 	case placed.Holder == "" && !w.p.Serves(g.Name, w.Level) && g.Stray == "":
+		// The group offers no service at this level, so it needs no owner.
 		return &Result{State: group.Done}
 	case placed.Holder == "" && (placed.Reason == decide.HasFailed || placed.Reason == decide.IsBarred):
 		return &Result{State: group.Failed, Why: "group " + g.Name + ": " + placed.Why}
 	case w.HasTimeout:
+		// Another command can still resolve the cases below, and the client has its own limit.
 	case placed.Holder == "":
 		return w.refuseOwnerless(g.Name)
 	case placed.Desired.Frozen && level != w.Level:
@@ -252,6 +270,7 @@ func (w *Wait) crashesDuringWait(name, node string, count int) int {
 	if !known {
 		c = crashBaseline{node, count}
 	} else if c.node != node || count < c.before {
+		// The group has moved, or its count has started again. All its crashes happened during the wait.
 		c = crashBaseline{node, 0}
 	}
 	w.crashes[name] = c
@@ -274,6 +293,8 @@ func (w *Wait) outcome(g engine.Group, level string) *Result {
 	_, cause := w.p.Engine.RecentRestarts(g.Name, 0)
 	failedMeanwhile := g.CheckFailedAt.After(w.start) || crashes >= maxCrashes
 	blockedHere := local && g.Awaits != ""
+	// The first match wins. Certain failures come first, then the reasons to distrust the state, and then the problems
+	// that the state shows.
 	switch {
 	case state == group.Stuck:
 		return &Result{State: state, Node: placed.Holder}
@@ -284,6 +305,7 @@ func (w *Wait) outcome(g engine.Group, level string) *Result {
 	case !local && (w.absent(placed.Holder) || slices.Contains(w.p.View().Hung, placed.Holder)):
 		return nil // the last report of that node may be stale
 	case o.Stale, settled && !w.surveyed():
+		// The state is outdated, or the survey that confirms it has not finished.
 		return nil
 	case guest.Host(o.Trouble) != "" && !w.persists("away "+g.Name):
 		return nil // the daemon on the guest's host may be starting, and would take the group
@@ -294,7 +316,7 @@ func (w *Wait) outcome(g engine.Group, level string) *Result {
 	case !settled:
 		return nil
 	case !o.Steady:
-		w.survey = 0 // a daemon in the background can still die
+		w.survey = 0 // a daemon in the background can still die, so another survey is needed
 		return nil
 	case g.Stray != "" && (local || !w.p.Serves(g.Name, level)):
 		if !w.persists("stray") {
@@ -322,6 +344,7 @@ func (w *Wait) moved(g engine.Group) *Result {
 		return refuse(Impossible, "group %s is no longer a cluster group", g.Name)
 	}
 	r := w.movedOne(g)
+	// The first group that has not arrived, or has failed, determines the result.
 	for _, name := range w.p.Colocated(g.Name) {
 		other, _ := w.p.Group(name)
 		accepted := r != nil && r.Refusal == 0
@@ -344,6 +367,7 @@ func (w *Wait) moved(g engine.Group) *Result {
 	return r
 }
 
+// movedOne is moved for a single group. w.Node is the node that the group is to leave.
 func (w *Wait) movedOne(g engine.Group) *Result {
 	placed, _ := w.p.Group(g.Name)
 	level, state := w.p.Status(g)
@@ -366,7 +390,8 @@ func (w *Wait) movedOne(g engine.Group) *Result {
 		return refuseAbsent(at)
 	case persists && obstacle != "" && !w.HasTimeout:
 		return refuse(Impossible, "%s", obstacle)
-	case w.p.Migrates(g.Name) && placed.Target != "" && placed.Target != at: // the migration has its own timeout
+	case w.p.Migrates(g.Name) && placed.Target != "" && placed.Target != at:
+		// The guest is migrating. Keep waiting, because the migration has its own timeout.
 	case w.p.Migrates(g.Name) && migrationFailed:
 		return refuseNotMigrated(g.Name, placed)
 	case persists && settled && at == w.Node:

@@ -26,6 +26,7 @@ func (w *Wait) drained(node string) *Result {
 	if !w.p.View().Synced {
 		return nil
 	}
+	// Wait while any group is still leaving. Then report the refusal of a group that stays, preferably a stuck one.
 	var refusal *Result
 	for _, g := range w.p.Engine.Groups() {
 		gone, why := w.hasLeft(g, node)
@@ -33,7 +34,7 @@ func (w *Wait) drained(node string) *Result {
 			refusal = why
 		}
 		if !gone && why == nil {
-			w.survey = 0
+			w.survey = 0 // an earlier survey says nothing about the state after this group has left
 			return nil
 		}
 	}
@@ -44,7 +45,7 @@ func (w *Wait) drained(node string) *Result {
 }
 
 // hasLeft reports whether nothing of a group remains on a node. If something will stay there, it also returns a
-// refusal.
+// refusal. false without a refusal means that the group is still leaving. The first case that matches wins.
 func (w *Wait) hasLeft(g engine.Group, node string) (gone bool, why *Result) {
 	placed, inCluster := w.p.Group(g.Name)
 	level, state := w.p.Status(g)
@@ -66,6 +67,7 @@ func (w *Wait) hasLeft(g engine.Group, node string) (gone bool, why *Result) {
 		}
 		return false, nil
 	case placed.Holder != node:
+		// The group has left, provided that its holder is really known. In all later cases, the node is the holder.
 		return placed.Known && !placed.HolderUnknown, nil
 	case state == group.Stuck:
 		return false, refuse(Stuck, "group %s is STUCK on %s; to see why, type there: clstat --why %[1]s", g.Name, node)
@@ -75,8 +77,10 @@ func (w *Wait) hasLeft(g engine.Group, node string) (gone bool, why *Result) {
 		return false, refuse(Stuck, "group %s may still run on %s: %s. To try again, type there: clinit clear %[1]s",
 			g.Name, node, trouble)
 	case stopped && (placed.Desired.Level == level || placed.Desired.Frozen):
+		// The node keeps the lease of a stopped group, but runs nothing of it.
 		return true, nil
 	case placed.Failure != "" && placed.Failure != w.oldFailures[g.Name]:
+		// A migration has failed during this wait.
 		return false, refuseNotMigrated(g.Name, placed)
 	case w.p.Pinned(g.Name) != "":
 		return false, refuse(Impossible,
@@ -110,6 +114,7 @@ func (w *Wait) evacuated(node string) *Result {
 		if r != nil && (r.State == group.Done || r.State == group.Passed) {
 			continue
 		}
+		// The group does not work yet. Give up only if waiting cannot help.
 		works = false
 		level, state := w.p.Status(g)
 		ready, blocked := w.p.Standby(name)
@@ -132,6 +137,7 @@ func (w *Wait) evacuated(node string) *Result {
 			return &Result{State: group.Failed, Why: w.p.Obstacle(g)}
 		}
 	}
+	// The drain's success counts only when all groups work. Its refusal counts at once.
 	r := w.drained(node)
 	if r != nil && r.Refusal == 0 && !works {
 		return nil
@@ -139,8 +145,8 @@ func (w *Wait) evacuated(node string) *Result {
 	return r
 }
 
-// bulletinPolls is how many poll intervals a present node may take to publish its state. An older daemon never does.
-const bulletinPolls = 10
+// reportPolls is how many poll intervals a present node may take to publish its state. An older daemon never does.
+const reportPolls = 10
 
 // returned answers when a node is ready for the groups that its drain has moved. It stores their names in w.Groups.
 func (w *Wait) returned(node string) *Result {
@@ -150,7 +156,7 @@ func (w *Wait) returned(node string) *Result {
 	}
 	r := &Result{Node: node}
 	if other := w.p.LacksReport(); other != "" && obstacle == "" {
-		if w.trueFor("silent") < bulletinPolls*w.p.PollInterval {
+		if w.trueFor("silent") < reportPolls*w.p.PollInterval {
 			return nil
 		}
 		r.Why = "warning: clinit on " + other +
@@ -166,6 +172,7 @@ func (w *Wait) returned(node string) *Result {
 	if obstacle == "" {
 		return r
 	}
+	// A client with a timeout keeps waiting for a node whose daemon is not running.
 	if w.persists(obstacle) && !(w.HasTimeout && w.absent(node)) {
 		return refuse(Impossible, "%s is undrained, but no group has moved back: %s", node, obstacle)
 	}

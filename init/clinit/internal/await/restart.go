@@ -15,13 +15,16 @@ func (w *Wait) restarted(g engine.Group) *Result {
 	result, ended := w.p.RestartResult(w.ID)
 	switch obstacle := w.p.Obstacle(g); {
 	case ended && result.State == "":
+		// The owner has refused the restart.
 		return refuse(Impossible, "%s", result.Why)
 	case ended:
 		return &Result{State: group.State(result.State), Node: placed.Holder, Why: result.Why}
 	case !inCluster:
+		// A local group depends on no other node, so keep waiting.
 	case slices.Contains(w.p.View().Hung, placed.Holder):
 		return w.refuseHung(placed.Holder)
 	case w.HasTimeout:
+		// Another command can still resolve the cases below, and the client has its own limit.
 	case w.absent(placed.Holder) && w.persists("absent"):
 		return refuseAbsent(placed.Holder)
 	case obstacle != "" && w.persists(obstacle):

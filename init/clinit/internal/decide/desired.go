@@ -8,7 +8,7 @@ type DesiredState struct {
 	Serial uint64 // the higher serial is the newer state; 0: there is none
 	Level  string
 	Frozen bool `json:",omitempty"` // no node starts, stops or moves the group
-	Second byte `json:"-"`          // a second node that has stored it, counted from 1; 0: none yet
+	Second byte `json:"-"`          // the number plus 1 of a second node that has stored it; 0: none yet
 }
 
 // Copies are the desired states of one group on a node's disk. The JSON names must not change.
@@ -25,24 +25,32 @@ type Copies struct {
 // A replicated state is never replaced by an older one. A pending state applies until it meets a newer one. But if
 // its node died before acting on it, no administrator has seen its effect, and it yields to any state from another
 // node.
+//
+// node is the number of this node. Its serials end with that number; see serialStep.
 func Merge(shared DesiredState, copies Copies, node byte) (DesiredState, Copies) {
 	setHere := shared.Serial == copies.Pending.Serial || shared.Serial%serialStep == uint64(node)
 	switch pending := copies.Pending; {
-	case shared.Second == 0 && setHere && shared.Serial > copies.Replicated.Serial: // no other node has seen it yet
-		copies.Pending, copies.Applied = shared, true // its disk may have been full
+	case shared.Second == 0 && setHere && shared.Serial > copies.Replicated.Serial:
+		// This node has set the shared state, and no other node has stored it yet. It stays pending.
+		copies.Pending, copies.Applied = shared, true // the disk may have been full when the state was set
 		return shared, copies
 	case pending.Serial == 0:
+		// Nothing is pending.
 	case pending.Serial > max(shared.Serial, copies.Replicated.Serial) && (copies.Applied || shared.Serial == 0):
+		// The pending state is the newest. It has either taken effect, or has no competitor. Share it again.
 		pending.Second = 0
 		return pending, copies
 	default:
+		// The pending state is now replicated, or yields to a state from another node. Drop it.
 		copies.Pending, copies.Applied = DesiredState{}, false
 	}
+	// The lock manager has lost the state, or has an older one. Restore it from this node's disk.
 	if shared.Serial < copies.Replicated.Serial {
 		shared = copies.Replicated
 		shared.Second = node + 1
 		return shared, copies
 	}
+	// Store the shared state. If no second node had it, this node is now the second.
 	if shared.Serial != 0 {
 		if shared.Second == 0 {
 			shared.Second = node + 1
@@ -63,14 +71,17 @@ const serialStep = 1 << 8
 func Next(
 	shared DesiredState, copies Copies, node byte, micros uint64, change func(*DesiredState),
 ) (DesiredState, Copies) {
+	// A shared state that two nodes have stored counts as replicated.
 	if shared.Second != 0 {
 		copies.Replicated = shared
 		copies.Replicated.Second = 0
 	}
 	next := shared
+	// If the lock manager has no state, the change applies to the one on this node's disk.
 	if next.Serial == 0 {
 		next, _ = Merge(shared, copies, node)
 	}
+	// The new serial is above every known one, and has this node's number in its low byte.
 	last := max(shared.Serial, copies.Replicated.Serial, copies.Pending.Serial, micros)
 	next.Serial = (last/serialStep+1)*serialStep + uint64(node)
 	next.Second = 0

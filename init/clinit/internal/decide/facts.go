@@ -47,7 +47,7 @@ type Facts struct {
 	Member       Member
 }
 
-// Primary is the group with which this one is colocated by the setting with.
+// Primary is the group with which this one is colocated by the setting "with".
 type Primary struct {
 	Name  string // empty if the group has no primary
 	Here  bool   // this node owns it, and it is not leaving
@@ -55,21 +55,21 @@ type Primary struct {
 	Stuck bool   // it cannot leave this node
 }
 
-// Policy is what the table says.
+// Policy is what the table says about the group. The quoted words are settings of cltab(5).
 type Policy struct {
-	Defined      bool     // the table has lines for the group, and makes it a cluster group
-	Unable       string   // why this node can never run it; "": it can
-	Prefer       []string // its preferred nodes, best first
-	Failback     bool
-	Failures     int // within Within; 0: no limit
-	Within       time.Duration
-	Roams        bool // it leaves a node that is isolated
-	Restarts     int  // how many failures are answered by a restart on the same node
-	SetsRestarts bool // Restarts is a setting, and not the default
-	Excluded     bool // the setting only does not name this node
-	UnknownNode  bool // the setting only names an unknown node, which may be a misspelling of this one
-	HasColocated bool // it is the primary of other groups
-	Reset        bool // a node that cannot stop it resets itself
+	Defined      bool          // the table has lines for the group, and makes it a cluster group
+	Unable       string        // why this node can never run it; "": it can
+	Prefer       []string      // its preferred nodes, best first
+	Failback     bool          // it moves back to a more preferred node that has rejoined
+	Failures     int           // this many failures within Within bar the group from this node; 0: no limit
+	Within       time.Duration // how long a failure counts; 0: only the last one does
+	Roams        bool          // it leaves a node that is isolated
+	Restarts     int           // how many failures are answered by a restart on the same node
+	SetsRestarts bool          // Restarts is a setting, and not the default
+	Excluded     bool          // the setting "only" does not name this node
+	UnknownNode  bool          // the setting "only" names an unknown node, which may be a misspelling of this one
+	HasColocated bool          // it is the primary of other groups
+	Reset        bool          // a node that cannot stop it resets itself
 }
 
 // Rank returns how many nodes are preferred to the given one.
@@ -82,9 +82,9 @@ func (p *Policy) Rank(node string) int {
 
 // Desired is the desired state of the group.
 type Desired struct {
-	Known  bool // it has been read since this node joined the cluster
-	Level  string
-	Frozen bool
+	Known  bool   // it has been read since this node joined the cluster
+	Level  string // "": none was set
+	Frozen bool   // no node starts, stops or moves the group
 }
 
 // Lease is what the node knows about the group's lease, which is the right to run it.
@@ -101,25 +101,28 @@ type Lease struct {
 
 // Member is the state of this node in the cluster.
 type Member struct {
-	Joined       bool
+	Joined       bool          // this node is in the cluster's lock domain
 	Lost         bool          // it has lost the cluster, and not joined again yet
 	Formed       bool          // it waits for no other node
 	FormDeadline time.Duration // when it stops waiting at the latest
 	Missing      []string      // nodes whose daemon is not in the cluster
 	Alone        bool          // no other node is present
-	Drained      bool
-	Halted       bool   // all cluster groups are to stop
-	CutOff       bool   // no known connection answers this node
-	Isolated     bool   // CutOff for some time, while another node has a known connection that answers
-	Stalled      bool   // a node is being recovered or the disk does not answer, so services block through no fault of their own
-	Split        bool   // the lock domain is split, so any group may run on another node
-	Hazard       string // why the start of a group could crash this node; a running group stays
-	HasStandby   bool   // another node is known to be able to take the group
-	ShuttingDown bool   // this daemon shuts down for good
+	Drained      bool          // this node is to run no cluster groups
+	Halted       bool          // all cluster groups are to stop
+	CutOff       bool          // none of the known connections, the addresses that test the network, answers this node
+	Isolated     bool          // CutOff for some time, while another node has a known connection that answers
+	Stalled      bool          // a node is being recovered or the disk does not answer, so services block through no fault of their own
+	Split        bool          // the lock domain is split, so any group may run on another node
+	Hazard       string        // why the start of a group could crash this node; a running group stays
+	HasStandby   bool          // another node is known to be able to take the group
+	ShuttingDown bool          // this daemon shuts down for good
 }
 
 // Memory is what a node remembers about a group between decisions. The state file keeps it across a restart or an
 // upgrade of the daemon, so the JSON names must not change.
+//
+// In the comments below, "it" is the group. The times are those of Facts.Now. A group is cured when it has worked for
+// curePolls on some node.
 type Memory struct {
 	Leaving      Reason          `json:",omitempty"`          // why it has to leave, until nothing of it is here
 	Failures     []time.Duration `json:",omitempty"`          // when it has failed here
@@ -155,10 +158,11 @@ func (m Memory) Clear() Memory {
 	if m.Leaving != HasFailed { // else it still explains why the group leaves
 		m.Cause = ""
 	}
+	// The group was left running on this node although it does not work.
 	stayed := m.StayUntil != 0 && m.WorksSince == 0
 	m = m.Recovered()
 	if stayed {
-		m.StayUntil = 1 // long past, so that the other nodes are tried now
+		m.StayUntil = 1 // a time long past, so that the other nodes are tried now; 0 would mean "not set"
 	}
 	return m
 }
@@ -271,7 +275,7 @@ const (
 // Decision is what a node does about a group now.
 type Decision struct {
 	State       State
-	Why         Reason
+	Why         Reason        // NoReason if the state needs no explanation
 	Detail      string        // the node, group or line that Why is about
 	Until       time.Duration // when time alone changes the decision; 0: never
 	Action      Action

@@ -12,13 +12,16 @@ import (
 
 // This file has the restart policy, as cltab(5) describes it under FAILURES. A node cannot tell its own fault from one
 // that all nodes share, such as a traffic peak. So it tries a restart and a move, and then leaves the service alone.
+//
+// A stay is such a period, in which a failing group is left running on its node. It ends at Memory.StayUntil with the
+// next attempt to cure the group, which is a move or a restart.
 
 // Delays, in polls of the cluster.
 const (
 	curePolls       = 300 // a group that has worked for this long is cured, and its failures are forgotten
 	firstRetryPolls = 2   // first backoff after a failed start; doubles up to retryPolls
 	firstStopPolls  = 10  // the same for a failed stop
-	retryPolls      = 60
+	retryPolls      = 60  // the longest backoff
 	streakPolls     = 600 // a failure after this time begins a new streak
 )
 
@@ -26,7 +29,7 @@ const (
 // finds a node that was repaired, or cures a server that a passing fault has left hanging.
 var stayPolls = []time.Duration{10 * 60, 60 * 60, 6 * 60 * 60, 24 * 60 * 60}
 
-// backoff returns a delay that doubles with each try.
+// backoff returns a delay that begins with first polls and doubles with each try, up to retryPolls.
 func backoff(f *Facts, first, tries int) time.Duration {
 	return time.Duration(min(first<<min(tries, 5), retryPolls)) * f.PollInterval
 }
@@ -45,12 +48,15 @@ func works(f *Facts) bool {
 func (m *Memory) trackHealth(f *Facts) {
 	switch {
 	case !f.Desired.Known:
+		// Without the desired level, it is not known whether the group works.
 	case f.Desired.Level == "" || f.Desired.Level == group.StopLevel:
 		*m = m.Recovered()
 		m.WorksSince, m.Served = 0, false
 	case !works(f):
 		m.WorksSince = 0
 	case m.WorksSince == 0 || f.Crashes != m.Crashes:
+		// The group has just begun to work, or has crashed since the last decision. The time until its cure starts
+		// now.
 		m.WorksSince, m.Served = f.Now, true
 	case f.Now-m.WorksSince >= curePolls*f.PollInterval:
 		*m = m.Recovered()
@@ -58,8 +64,9 @@ func (m *Memory) trackHealth(f *Facts) {
 	}
 }
 
-// offerRetry makes this node a standby again after a backoff, and returns when that ends, or 0 if it has. The group
-// cannot be cured on an unfit holder, which keeps it until another node is a standby.
+// offerRetry makes this node a standby again after a backoff. It returns when the backoff ends, or 0 if it has ended.
+// It is for a group whose holder lacks something: the group cannot be cured there, and the holder keeps it until
+// another node is a standby.
 func (m *Memory) offerRetry(f *Facts) time.Duration {
 	if due := m.ResignedAt + retryPolls*f.PollInterval; f.Now < due {
 		return due
@@ -81,6 +88,7 @@ func checkFailure(f *Facts, m Memory) (Memory, string) {
 	g := &f.Local
 	switch {
 	case g.Broken != "" && !g.Loops:
+		// The group is broken for another reason than a process that keeps exiting. It leaves at once.
 		return recordFailure(f, m, g.Broken)
 	case g.Loops:
 		return afterCrashes(f, m, g.Broken)
@@ -97,8 +105,9 @@ func crashesTooOften(f *Facts, m *Memory) bool {
 	return f.Crashes != m.Crashes && f.Restarts > f.Table.Restarts
 }
 
-// retestsStop reports whether a crashing group is restarted to learn if it can move. Its last stop has failed, perhaps
-// long ago, and respawning runs no stop line.
+// retestsStop reports whether a crashing group is restarted to learn whether its stop works again. Its last stop has
+// failed, perhaps long ago, and that keeps it from moving. Respawning a process runs no stop line, so it would never
+// show a repair.
 func retestsStop(f *Facts, m *Memory) bool {
 	crashes := f.Local.Loops || crashesTooOften(f, m)
 	due := m.StayUntil != 0 && f.Now >= m.StayUntil
@@ -110,6 +119,7 @@ func retestsStop(f *Facts, m *Memory) bool {
 func afterCrashes(f *Facts, m Memory, cause string) (Memory, string) {
 	m.beginStay(f, f.Local.PartlyRuns)
 	worthMoving := f.OtherReady || f.Now >= m.StayUntil
+	// With the setting "failures", each failure is recorded, even if no other node can take the group.
 	if canMove(f) && worthMoving || f.Table.Failures > 0 {
 		if f.Local.PartlyRuns {
 			m.Attempts++
@@ -130,10 +140,10 @@ func afterFailedCheck(f *Facts, m Memory) (Memory, string) {
 		return recordFailure(f, m, g.Ill)
 	}
 	m.beginStay(f, !g.ServerEnded)
-	counted := f.Table.Failures > 0 // the setting asks for each failure to be recorded
+	counted := f.Table.Failures > 0 // the setting "failures" asks for each failure to be recorded
 	worthTrying := f.OtherReady || g.Worked || counted
 	untried := !m.Unrecovered && worthTrying
-	newStandby := m.NoneReady && f.OtherReady // it was cleared, undrained or rebooted
+	newStandby := m.NoneReady && f.OtherReady // another node was cleared, undrained or rebooted
 	m.NoneReady = !f.OtherReady
 	worthMoving := untried || newStandby || f.Now >= m.StayUntil
 	if worthMoving && (canMove(f) || counted) {
@@ -144,8 +154,8 @@ func afterFailedCheck(f *Facts, m Memory) (Memory, string) {
 	return m, ""
 }
 
-// beginStay sets the time of the next attempt, unless it is set. That is soon, unless the attempt would interrupt a
-// process that runs.
+// beginStay sets the time of the next attempt to cure the group, unless it is set. interrupts says that the attempt
+// would stop a process that still runs. The stay is then long, and grows with each attempt.
 func (m *Memory) beginStay(f *Facts, interrupts bool) {
 	polls := time.Duration(retryPolls)
 	if interrupts {
@@ -157,6 +167,8 @@ func (m *Memory) beginStay(f *Facts, interrupts bool) {
 }
 
 // deservesRestart reports whether a failing check leads to a restart on the same node.
+// A group whose checks have never passed here gets none. A server that still runs gets one, unless the table sets the
+// number of restarts.
 func deservesRestart(f *Facts, m *Memory) bool {
 	allowed := 1
 	if f.Table.SetsRestarts || f.Local.ServerEnded {
@@ -185,6 +197,8 @@ func wouldStick(f *Facts) bool { return f.Local.StopFailed && !f.Table.Reset }
 
 // recordFailure records that a group has failed on this node, and makes it leave.
 func recordFailure(f *Facts, m Memory, cause string) (Memory, string) {
+	// Failures counts toward the bar, and keeps only the failures within the table's time window. Tries counts toward
+	// the backoff, and starts again with each streak.
 	recent := slices.Clone(m.Failures)
 	if f.Table.Within > 0 {
 		recent = slices.DeleteFunc(recent, func(at time.Duration) bool { return f.Now-at > f.Table.Within })
@@ -204,7 +218,7 @@ func recordFailure(f *Facts, m Memory, cause string) (Memory, string) {
 }
 
 // retryDelay returns the backoff after a group has failed here. It is long if another node can take the group, or if
-// quick retries would use up the setting failures.
+// quick retries would use up the number that the setting "failures" allows.
 func retryDelay(f *Facts, m *Memory) time.Duration {
 	if !f.Member.Alone && (f.OtherReady || f.Table.Failures > 0) {
 		return retryPolls * f.PollInterval
@@ -228,6 +242,7 @@ func retryStop(f *Facts, m Memory, d Decision) (Memory, Decision) {
 	case !f.Local.StopFailed:
 		m.StopTries, m.NextStop = 0, 0
 	case !f.Local.StopOver || !mayAct || d.Action != Nothing:
+		// The stop is still running, or must not be repeated now. The backoff starts again later.
 		m.NextStop = 0
 	case m.NextStop == 0:
 		m.NextStop = f.Now + backoff(f, firstStopPolls, m.StopTries)

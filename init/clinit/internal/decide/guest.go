@@ -22,10 +22,10 @@ const offerPolls = 10
 
 // Guest holds the facts about the libvirt guest of a group.
 type Guest struct {
-	Is          bool
+	Is          bool    // the group is a guest; if not, the other fields do not apply
 	Here        bool    // its QEMU runs on this node
 	Unprotected bool    // the libvirt hook is not enabled on this node
-	Host        string  // the other node on which it was found
+	Host        string  // the other node on which the guest was found; "": none
 	Offers      []Offer // from the other daemons that know the guest, best first
 	Queued      bool    // too many other guests are migrating from this node
 	PrimaryNode string  // the node on which its primary is or will be; may be empty
@@ -38,6 +38,7 @@ type Offer struct {
 	Runs    bool   // the guest's QEMU runs there
 }
 
+// offer returns the offer of a node, and whether that node has made one.
 func (g *Guest) offer(node string) (Offer, bool) {
 	if at := slices.IndexFunc(g.Offers, func(o Offer) bool { return o.Node == node }); at >= 0 {
 		return g.Offers[at], true
@@ -103,11 +104,13 @@ func falseAlarm(f *Facts) bool {
 	return f.Guest.Here && strings.HasPrefix(f.Local.Ill, cltab.GuestCheck+" ")
 }
 
-// withGuest decides for the owner of a guest. If it returns false, the rules for all groups apply, and these may shut the guest down.
+// withGuest decides for the owner of a guest. If it returns false, the rules for all groups apply, and these may shut
+// the guest down. The first case that matches wins.
 func withGuest(f *Facts, m *Memory) (Decision, bool) {
 	g, v := &f.Local, &m.Move
 	switch {
 	case v.Unpublished && m.Leaving == Migrated:
+		// The guest has migrated. Publish its host as the target before resigning, so that the lease goes there.
 		return Decision{
 			State:  Leaving,
 			Why:    Migrated,
@@ -116,8 +119,10 @@ func withGuest(f *Facts, m *Memory) (Decision, bool) {
 			Until:  f.Now + f.PollInterval,
 		}, true
 	case m.Leaving != NoReason || g.Stuck || g.Ending:
+		// The group is already leaving or stopping.
 		return Decision{}, false
 	case v.Unpublished:
+		// A migration has failed, and the other nodes do not know that yet.
 		return Decision{
 			State:  Running,
 			Why:    NotMigrated,
@@ -127,17 +132,20 @@ func withGuest(f *Facts, m *Memory) (Decision, bool) {
 		}, true
 	case g.Migrating:
 		return migrating(f, v), true
-	case g.Booting && !f.Member.Stalled: // libvirt would complete the start after a stop that has found nothing
+	case g.Booting && !f.Member.Stalled:
+		// Let the start finish. A stop would find no guest yet, and libvirt would complete the start afterwards.
 		return Decision{State: Starting}, true
 	case !hasDesiredLevel(f) || staysFrozen(f) || f.Lease.NameClash:
 		return Decision{}, false
 	case !f.Guest.Here:
 		return followGuest(f, m)
 	case g.Broken != "" || g.Held:
+		// From here on, the guest's QEMU runs on this node. This group has failed, or waits for another group.
 		return Decision{}, false
 	case g.Level == "" || g.Level != cltab.GuestLevel && f.Desired.Level == cltab.GuestLevel:
-		return advance(f, m), true // the start adopts the guest
+		return advance(f, m), true // the start line adopts a guest that is already running
 	case f.Desired.Level != cltab.GuestLevel || f.Member.Halted:
+		// The guest was told to stop.
 		return Decision{}, false
 	}
 	return depart(f, m)
@@ -146,9 +154,10 @@ func withGuest(f *Facts, m *Memory) (Decision, bool) {
 // migrating waits for the end of a migration, and cancels one that has become pointless.
 func migrating(f *Facts, v *Move) Decision {
 	to, why := f.Local.Migration.To, ""
-	final := v.Why == ShuttingDown || v.Why == NeedsPrimary
+	final := v.Why == ShuttingDown || v.Why == NeedsPrimary // the guest cannot stay, so a new target does not cancel the migration
 	switch offer, _ := f.Guest.offer(to); {
 	case !f.Local.Migration.Busy:
+		// No migration is in progress that could be canceled.
 	case f.Member.Halted || f.Desired.Known && f.Desired.Level != cltab.GuestLevel:
 		why = "the guest was told to stop"
 	case v.Target != "" && f.Lease.Target == f.Node && v.Why != NeedsPrimary, staysFrozen(f):
@@ -166,12 +175,14 @@ func migrating(f *Facts, v *Move) Decision {
 	return Decision{State: Migrating, Why: LiveMigration, Detail: to}
 }
 
-// followGuest passes the lease to the node on which the guest runs. If no daemon there would acquire it, this node
-// keeps it: its check then notices when the guest ends.
+// followGuest decides for an owner on which the guest's QEMU does not run. It passes the lease to the node that has
+// the guest. If no daemon there would acquire the lease, this node keeps it: the guest's check then notices when the
+// guest ends.
 func followGuest(f *Facts, m *Memory) (Decision, bool) {
 	host := f.Guest.Host
 	if offer, known := f.Guest.offer(host); known {
-		// While the lease is free, only that offer tells the other nodes that the guest runs.
+		// Wait a limited time until the host's offer says that the guest runs there. While the lease is free, only
+		// that offer tells the other nodes that the guest runs.
 		m.Move.Found = cmp.Or(m.Move.Found, f.Now)
 		if !offer.Runs && f.Now < m.Move.Found+offerPolls*f.PollInterval {
 			return Decision{State: Migrating, Why: LiveMigration, Detail: host, Until: f.Now + f.PollInterval}, true
@@ -193,7 +204,8 @@ func followGuest(f *Facts, m *Memory) (Decision, bool) {
 	return Decision{State: Held, Why: Unmanaged, Detail: host}, true
 }
 
-// departure returns why a running guest has to leave this node, and where to. An empty node is any.
+// departure returns why a running guest has to leave this node, or NoReason if it stays. to is the destination, or ""
+// if any node will do. The first reason that applies wins.
 func departure(f *Facts, m *Memory) (why Reason, to string) {
 	primaryCanMove := f.Primary.Here && !f.Primary.Stuck
 	switch {
@@ -223,12 +235,14 @@ func departure(f *Facts, m *Memory) (why Reason, to string) {
 // its primary has left.
 func depart(f *Facts, m *Memory) (Decision, bool) {
 	v := &m.Move
-	v.Found, v.RequestHandled = 0, v.RequestHandled && f.Lease.MoveRequested // the next daemon has a new lease
+	v.Found, v.RequestHandled = 0, v.RequestHandled && f.Lease.MoveRequested // the next daemon has a new lease, without a request
 	why, to := departure(f, m)
+	// Record each failed migration once.
 	if last := f.Local.Migration; last.Failure != "" && last.ID != v.HandledID {
 		v.HandledID, v.Tried = last.ID, append(slices.Clone(v.Tried), last.To)
 		v.Failure = fmt.Sprintf("the migration to %s failed: %s", last.To, last.Failure)
 	}
+	// Try all nodes again after the backoff, or when the reason or the destination has changed.
 	retryDue := v.Retry != 0 && f.Now >= v.Retry
 	if retryDue || why != v.Why || to != v.Target {
 		v.reset(why, to)
@@ -237,6 +251,7 @@ func depart(f *Facts, m *Memory) (Decision, bool) {
 	if why == NoReason {
 		return stay(f, m)
 	}
+	// next is the best node that accepts the guest and has not been tried, or -1.
 	next := slices.IndexFunc(f.Guest.Offers, func(o Offer) bool {
 		matches := to == "" || o.Node == to
 		return o.Refusal == "" && matches && !slices.Contains(v.Tried, o.Node)
@@ -244,6 +259,7 @@ func depart(f *Facts, m *Memory) (Decision, bool) {
 	noDestination := next < 0 || why == NeedsPrimary && to == ""
 	switch {
 	case final && (noDestination || len(v.Tried) > 0):
+		// The guest can neither stay nor migrate. The rules for all groups shut it down.
 		m.Leaving = why
 		return Decision{}, false
 	case next >= 0 && f.Guest.Queued:
@@ -253,6 +269,7 @@ func depart(f *Facts, m *Memory) (Decision, bool) {
 		node := f.Guest.Offers[next].Node
 		return Decision{State: Migrating, Why: LiveMigration, Detail: node, Action: Migrate}, true
 	case v.Retry != 0:
+		// All attempts have failed. The guest stays until the backoff ends.
 		d, decided := stay(f, m)
 		if d.State == Running && d.Why == NoReason {
 			d.Why = NotMigrated
@@ -261,12 +278,14 @@ func depart(f *Facts, m *Memory) (Decision, bool) {
 		}
 		return d, decided
 	case len(v.Tried) == 0:
+		// No node accepts the guest yet. Wait a limited time for an offer.
 		v.Since = cmp.Or(v.Since, f.Now)
 		if until := v.Since + offerPolls*f.PollInterval; f.Now < until {
 			return Decision{State: Migrating, Why: NeedsOffer, Until: until}, true
 		}
 		v.Failure = refusals(f, to)
 	}
+	// Give up for now. withGuest publishes the failure.
 	v.Retry = f.Now + retryPolls*f.PollInterval
 	v.Unpublished = true
 	v.RequestHandled = f.Lease.MoveRequested
@@ -275,6 +294,7 @@ func depart(f *Facts, m *Memory) (Decision, bool) {
 
 // stay keeps a running guest on this node, whatever would make another group leave. Only its checks can still end it.
 func stay(f *Facts, m *Memory) (Decision, bool) {
+	// Decide with a copy of the facts that lacks every reason to move the guest.
 	pinned := *f
 	pinned.Member.ShuttingDown, pinned.Member.Drained = false, false
 	pinned.Lease.MoveRequested, pinned.Primary.Away = false, false

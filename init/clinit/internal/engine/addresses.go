@@ -20,7 +20,8 @@ func (e *Engine) AddressesRemoved(removed []netip.Addr) {
 		for _, l := range g.Lines {
 			if a, _, ok := addressOf(l); ok && l.Levels.Has(g.Level) && slices.Contains(removed, a) {
 				e.Survey()
-				// That survey skips an address that has just been added, and a group that acts meanwhile.
+				// That survey skips an address that has just been added, and a group that starts or stops a run
+				// meanwhile. So a second one follows.
 				e.survey.recheck = e.Now().Add(recheckDelay)
 			}
 		}

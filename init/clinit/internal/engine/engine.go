@@ -2,6 +2,19 @@
 
 // Package engine runs groups of processes and units on this machine. It knows nothing about the cluster or about
 // clients: its caller sets the level of each group, and reads its state.
+//
+// The engine starts or signals nothing before its caller has had the chance to save the [Record], so that the next
+// daemon can adopt every process.
+//
+// The package uses these words:
+//   - The table is the file cltab(5). A group is a named set of its lines, each with a command, a unit or an address.
+//   - A level selects the lines of a group that run. A check is a line that regularly tests whether the group works.
+//   - A run is one execution of a line. Package group decides which runs to start and stop.
+//   - A resource is what a line leaves on the machine: a unit, an address or processes.
+//   - A survey compares the resources on the machine with those that the groups should have.
+//   - A stray is a resource of a cluster group that is present although the group should not have it here. To evict a
+//     stray is to remove it.
+//   - A guest is a libvirt virtual machine that runs as a group.
 package engine
 
 import (
@@ -39,9 +52,9 @@ type Options struct {
 // Record if Prepare asks for that, and calls Commit.
 type Engine struct {
 	Options
-	logFile       string // the table's setting log
-	groups        []*group.Group
-	acts          []act
+	logFile       string            // the table's setting "log"; "": the journal
+	groups        []*group.Group    // in the order of the table
+	acts          []act             // the actions that Prepare has collected for Commit
 	pids          map[uint64]int    // main processes by run
 	hiddenOutput  map[uint64]string // the output of checks by run, until their status is known
 	lastID        uint64            // the last run ID in use
@@ -54,9 +67,9 @@ type Engine struct {
 	survey        survey
 	nfsVanished   map[string][]string  // see SetNFSVanished
 	evictedAt     map[string]time.Time // when strays were last removed
-	stalled       bool
-	delayedAt     time.Time // when RecordDelay last saw a long delay
-	warnedAt      time.Time // when an overload was last logged
+	stalled       bool                 // see SetStalled
+	delayedAt     time.Time            // when RecordDelay last saw a long delay
+	warnedAt      time.Time            // when an overload was last logged
 	byName        map[string]*group.Group
 }
 
@@ -68,8 +81,8 @@ type act struct {
 
 // Record is the state that the next engine needs to adopt the processes.
 type Record struct {
-	Last   uint64
-	Cgroup string
+	Last   uint64 // the last run ID in use
+	Cgroup string // see Machine.Cgroup
 	Groups []*group.Group
 }
 
@@ -125,7 +138,8 @@ func (e *Engine) add(g *group.Group) {
 // Record returns the state to save before Commit.
 func (e *Engine) Record() Record { return Record{e.lastID, e.machine.Cgroup(), e.groups} }
 
-// StopsAllProcesses reports whether a stop ends every process, whatever that does.
+// StopsAllProcesses reports whether a stop ends every process of a run, even one that tries to escape. See
+// Machine.Complete.
 func (e *Engine) StopsAllProcesses() bool { return e.machine.Complete() }
 
 // ApplyTable applies a table: it updates the lines of each group, creates new groups, and ends those that the table
@@ -154,6 +168,7 @@ func (e *Engine) ApplyTable(table *cltab.Table) {
 			e.add(group.New(name, lines[name], e.nextID))
 		}
 	}
+	// Sort the groups in the order of the table.
 	rank := make(map[string]int) // negative, so that a group which the table lacks comes last
 	for i, name := range names {
 		rank[name] = i - len(names)
@@ -291,7 +306,8 @@ func (e *Engine) ExpectRecovery(name string) {
 	e.apply(name, func(g *group.Group, _ time.Time) { g.Recovers = true })
 }
 
-// MakeStrict makes a group strict, because it may start on another machine as soon as it has ended here. See
+// MakeStrict marks a group that may start on another machine as soon as it has ended here. left says that an earlier
+// daemon ran the group and left no record, so the stop lines must run before another machine may take it. See
 // group.Group.Hold.
 func (e *Engine) MakeStrict(name string, left bool) {
 	if g := e.group(name); g != nil && (left || !g.Strict) {
@@ -304,6 +320,7 @@ func (e *Engine) MakeStrict(name string, left bool) {
 func (e *Engine) Freeze(name string, frozen bool) {
 	if g := e.group(name); g != nil && g.Frozen != frozen {
 		g.Frozen = frozen
+		// Last is set if the table has changed the group's lines during the freeze.
 		if !frozen && g.Last != nil {
 			g.Follow(e.lines[name], e.Now())
 		}
@@ -351,7 +368,8 @@ func (e *Engine) RecordDelay(by time.Duration) {
 	}
 }
 
-// overloaded is called when a run is late. It logs the reason once a minute.
+// overloaded reports whether the machine is overloaded. A group calls it when a run is late, to decide whether to
+// extend the timeout. It logs the reason once a minute.
 func (e *Engine) overloaded() bool {
 	if e.Overload == nil {
 		return false

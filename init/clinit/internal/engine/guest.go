@@ -41,7 +41,7 @@ func (e *Engine) ProtectsGuests() bool { return e.machine.ProtectsGuests() }
 // readTimeout is how long the daemon waits for /proc or /etc.
 const readTimeout = time.Second
 
-// ProtectsGuests repeats its last answer while the disk is blocked.
+// ProtectsGuests implements Machine. While the disk with the hook does not answer, it repeats its last result.
 func (h *host) ProtectsGuests() bool {
 	_, _ = patience.Try(&h.hookGuard, readTimeout, func() (any, error) {
 		h.hookEnabled.Store(guestlock.New("/").Enabled())
@@ -50,8 +50,9 @@ func (h *host) ProtectsGuests() bool {
 	return h.hookEnabled.Load()
 }
 
-// HasGuest falls back on the PID file. Reading a command line blocks while the process has its memory locked, which
-// a hanging volume can cause for all guests at once.
+// HasGuest implements Machine. It looks for the QEMU process, and uses only the PID file if that takes too long.
+// Reading a command line blocks while the process has its memory locked, which a hanging volume can cause for all
+// guests at once.
 func (h *host) HasGuest(name string) bool {
 	runs, err := patience.Try(&h.procGuard, readTimeout, func() (bool, error) {
 		_, runs := guestlock.New("/").Process(name)
@@ -68,7 +69,7 @@ func (h *host) resultFile(id process.ID) string {
 	return filepath.Join(filepath.Dir(h.Dir), "guests", strconv.FormatUint(id.Number, 10))
 }
 
-// guestEvents reports the result of a guest's line before its end.
+// guestEvents wraps the Events of a guest's line. When the line ends, it first delivers the text in the result file.
 type guestEvents struct {
 	Events
 	file string

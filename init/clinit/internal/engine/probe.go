@@ -44,9 +44,10 @@ func (p *prober) perform(j Job, kind, address string, events Events) {
 			defer cancel()
 			p.run(ctx, j.ID, kind, address, events)
 		}()
-	case group.Adopt: // it has ended with the previous daemon
+	case group.Adopt: // a probe ends with its daemon, so there is nothing to adopt
 		go events.Ended(j.ID, process.StatusUnknown, false)
 	default:
+		// Any signal cancels the probe.
 		if cancel, runs := p.running.Load(j.ID); runs {
 			cancel.(context.CancelFunc)()
 		}
@@ -54,6 +55,8 @@ func (p *prober) perform(j Job, kind, address string, events Events) {
 	}
 }
 
+// run probes once, and reports the result as the exit status of a process: 0 if the server works, 1 if it does not,
+// and StatusUnknown if the probe says nothing about the server.
 func (p *prober) run(ctx context.Context, id process.ID, kind, address string, events Events) {
 	events.Started(id, 0)
 	slow := time.AfterFunc(slowProbe, func() { p.measureLoad(events) })
@@ -76,13 +79,13 @@ func lacksResources(err error) bool {
 	return slices.Contains([]unix.Errno{unix.ENOMEM, unix.ENOBUFS, unix.EMFILE, unix.ENFILE}, errno)
 }
 
-// emptyJob exits at once.
+// emptyJob is a child process that exits at once. measureLoad times it.
 const emptyJob = "clinit-load"
 
 func init() { reexec.Register(emptyJob, func([]string) error { return nil }) }
 
-// measureLoad reports a delay if a process starts slowly. The daemon needs so little processor time that it can
-// be punctual on a machine where the services are not.
+// measureLoad starts an empty process, and reports a delay if that takes long. The daemon's own delays are not enough:
+// it needs so little processor time that it can be punctual on a machine where the services are not.
 func (p *prober) measureLoad(events Events) {
 	observer, ok := events.(interface{ delayed() })
 	if !ok || p.measuring.Swap(true) {

@@ -14,6 +14,9 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/process"
 )
 
+// This file passes the actions of the groups to the Machine, and the Machine's events back to the groups. It also
+// makes the snapshots of the groups that the caller reads.
+
 // Prepare collects the pending actions of the groups. It reports whether Record must be saved before Commit. That
 // is not necessary for checks, because the next daemon kills the checks of this one.
 func (e *Engine) Prepare() (record bool) {
@@ -91,6 +94,7 @@ func (e events) deliver(id process.ID, do func(*group.Group, time.Time)) {
 	e.Post(func() {
 		if g := e.group(id.Group); g != nil {
 			before := g.State
+			// Checks run all the time, so their events count as a change only if the result differs.
 			if g.IsCheck(id.Number) {
 				e.trackChange(g, func() { do(g, e.Now()) })
 			} else {
@@ -117,7 +121,7 @@ func (e events) Started(id process.ID, pid int) {
 	})
 }
 
-// Ended implements process.Events.
+// Ended implements process.Events. left says that the main process has left other processes behind.
 func (e events) Ended(id process.ID, status int, left bool) {
 	e.deliver(id, func(g *group.Group, now time.Time) {
 		check := g.IsCheck(id.Number)
@@ -132,6 +136,7 @@ func (e events) Ended(id process.ID, status int, left bool) {
 		}
 		delete(e.hiddenOutput, id.Number)
 		delete(e.pids, id.Number)
+		// The files of a run stay while it has processes. A survey soon shows whether these are a daemon.
 		if !left {
 			e.toForget = append(e.toForget, id)
 		} else if !check {
@@ -154,7 +159,9 @@ func (e events) Said(id process.ID, text string) {
 		own := slices.ContainsFunc(g.Runs, isBuiltin)
 		switch {
 		case own || text == "" || !e.Private():
+			// The text need not be hidden.
 		case g.IsCheck(id.Number):
+			// Keep the text until Ended knows the status. It is saved only if the check has failed.
 			e.hiddenOutput[id.Number], text = text, ""
 		default:
 			text = "see " + e.SaveOutput(g.Name, "line", id.Tag+": "+text+"\n")
@@ -216,8 +223,8 @@ type Group struct {
 	Over   bool   // it was stopped for good, and nothing is left
 	Failed string // describes a failed stop line
 
-	LastStop string   // see group.Group
-	Requests []uint64 // likewise
+	LastStop string   // describes the failed line of its last stop; empty if there was none
+	Requests []uint64 // the IDs of the last restarts that an administrator has requested
 
 	Outdated      bool      // it is frozen, and the table has other lines for it
 	Awaits        string    // the group that it waits for before it starts or stops, if any

@@ -17,18 +17,19 @@ import (
 // surveyInterval is the time between two periodic surveys.
 const surveyInterval = 10 * time.Second
 
-// stragglerTime is how long a process may outlive its wait line without being taken for a daemon.
+// stragglerTime is how long a process may outlive the line of mode wait that started it. After that time it counts as
+// a daemon in the background.
 const stragglerTime = 300 * time.Millisecond
 
 // survey is the state of the surveys. At most one runs at a time.
 type survey struct {
-	next              time.Time
-	recheck           time.Time // a survey is due then, even if another one begins earlier
-	busy              bool
+	next              time.Time             // when the next survey is due
+	recheck           time.Time             // a survey is due then, even if another one begins earlier
+	busy              bool                  // a survey is waiting for the Machine
 	started, finished uint64                // the numbers of the last survey that has started, and of the last that has finished
 	acted             map[string]bool       // groups that have acted since the last survey started, so that its results may be stale
 	strays            map[string][]Resource // by group: the resources that are present and must not be
-	evicting          map[string]bool
+	evicting          map[string]bool       // the groups whose strays are being removed
 }
 
 // Survey schedules a survey at once. It returns its number, for Surveyed.
@@ -40,6 +41,7 @@ func (e *Engine) Survey() uint64 {
 // Surveyed reports whether a survey has ended.
 func (e *Engine) Surveyed(number uint64) bool { return e.survey.finished >= number }
 
+// scheduleSurvey moves the next survey forward to when, unless it is due earlier.
 func (e *Engine) scheduleSurvey(when time.Time) {
 	if when.Before(e.survey.next) {
 		e.survey.next = when
@@ -101,6 +103,7 @@ func (e *Engine) usedByOther(r Resource) bool {
 	return false
 }
 
+// endSurvey applies the result of a survey. found has one answer for each resource in all.
 func (e *Engine) endSurvey(all []Resource, found []Presence) {
 	s := &e.survey
 	s.busy, s.finished = false, s.started
@@ -109,9 +112,12 @@ func (e *Engine) endSurvey(all []Resource, found []Presence) {
 		g := e.group(r.ID.Group)
 		switch {
 		case g == nil || s.acted[g.Name]:
+			// The group has gone or has acted during the survey, so the answer may be stale.
 		case found[i] == Unknown && slices.Contains(s.strays[g.Name], r), found[i] == Present && r.ID.Number == 0:
+			// A known stray could not be checked, or a misplaced resource, which has the run ID 0, is present.
 			strays[g.Name] = append(strays[g.Name], r)
 		case found[i] != Unknown && g.Found(r.ID.Number, found[i] == Present):
+			// Found has recorded that the resource of a run has vanished or returned.
 			e.Changed()
 			if g.Missing() != "" {
 				e.Log.Warnf("group %s does not work: %s", g.Name, g.Missing())
@@ -119,6 +125,7 @@ func (e *Engine) endSurvey(all []Resource, found []Presence) {
 		}
 	}
 	for _, g := range e.groups {
+		// A group with stale answers keeps the strays of the previous survey.
 		if s.acted[g.Name] {
 			strays[g.Name] = s.strays[g.Name]
 		} else if !slices.Equal(strays[g.Name], s.strays[g.Name]) {

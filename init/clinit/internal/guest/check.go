@@ -27,7 +27,10 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 )
 
-// mistake is something wrong with a definition.
+// This file checks the definitions of guests without starting them. Check finds what would keep a guest from starting
+// on this host. Losses finds the data that a guest would lose if it started on another one.
+
+// mistake is something wrong with a definition: what was found, what was expected, and how to fix it.
 type mistake struct{ found, expected, fix string }
 
 func (m *mistake) Error() string { return m.found + ": " + m.fix }
@@ -99,7 +102,8 @@ func load(locks guestlock.Host, name string, g cltab.Guest) (*guestdisk.Boot, mi
 	return b, wrong
 }
 
-// unsafeBoot reports a boot that could lose data.
+// unsafeBoot returns a mistake if a boot from this definition could lose data, and otherwise nil. running says that
+// the guest is taken to run on some host.
 func unsafeBoot(b *guestdisk.Boot, file string, running bool) *mistake {
 	if r := b.Check(running); r != nil {
 		return &mistake{"a boot of " + b.Domain.Name + " that could lose data: " + r.Cause,
@@ -136,7 +140,7 @@ func unshared(locks guestlock.Host, d guestlock.Domain) *mistake {
 // Check compares the guests that a node may run with their definitions, and with the machine whose files are below root.
 func Check(root, node string, table *cltab.Table) (findings conf.Findings) {
 	locks := guestlock.New(root)
-	warned := locks.Enabled()
+	warned := locks.Enabled() // a missing hook gets one warning, at the first guest
 	for _, l := range table.Lines {
 		if l.GuestAction() != cltab.GuestStart || !table.Policy(l.Group).Allows(node) {
 			continue
@@ -240,16 +244,16 @@ func values(doc *guestlock.Element, places string) (all []string) {
 	return all
 }
 
-// lack is the mistake that the machine lacks something.
+// lack is a mistake about something that the definition names and this machine does not have.
 type lack struct {
 	mistake
-	what string
+	what string // the missing path, or a description; may be empty
 }
 
 // missing returns what a definition names and the machine below root lacks.
 func missing(root, file string, text []byte, d guestlock.Domain) (all []lack) {
 	doc, _ := guestlock.ParseElement(text) // d was parsed from it
-	// need reports a thing unless one of some paths exists.
+	// need reports what as missing, unless one of the paths exists. Without paths it always reports it.
 	need := func(what, fix string, paths ...string) {
 		if !slices.ContainsFunc(paths, func(path string) bool {
 			_, err := os.Stat(filepath.Join(root, path))
@@ -259,6 +263,7 @@ func missing(root, file string, text []byte, d guestlock.Domain) (all []lack) {
 		}
 	}
 	change := ", or change " + file
+	// Files and programs.
 	for _, path := range values(doc, installedFiles) {
 		need(path, "install the package that has it on the other hosts"+change, path)
 	}
@@ -282,7 +287,8 @@ func missing(root, file string, text []byte, d guestlock.Domain) (all []lack) {
 	if _, err := exec.LookPath("swtpm_setup"); err != nil && emulatesTPM {
 		need("swtpm_setup", "install the packages swtpm and swtpm-tools")
 	}
-	// With autostart, they exist as soon as a call starts libvirt's daemon.
+	// Objects of libvirt. A network or a pool with autostart counts as active, because it starts as soon as a call
+	// starts libvirt's daemon.
 	const activate = "define it as on the other hosts, and type: virsh %[1]s-start %[2]s && virsh %[1]s-autostart %[2]s"
 	for _, name := range values(doc, "devices/interface/source@network devices/graphics/listen@network") {
 		need("the active network "+name, fmt.Sprintf(activate, "net", shellword.Quote(name)),
@@ -299,6 +305,7 @@ func missing(root, file string, text []byte, d guestlock.Domain) (all []lack) {
 	for _, name := range missingSecrets(doc) {
 		need("the secret "+name, "define it as on the other hosts, with virsh secret-define and virsh secret-set-value")
 	}
+	// Devices of the host.
 	for _, device := range doc.All("devices/*") {
 		source, kind := device.First("source"), device.Attr("type")
 		// QEMU creates these files, but not their folders.
@@ -309,6 +316,7 @@ func missing(root, file string, text []byte, d guestlock.Domain) (all []lack) {
 		pciInterface := kind == "hostdev" && address.Attr("type") == "pci"
 		switch {
 		case source.Attr("startupPolicy") == "optional":
+			// The guest starts without this device.
 		case usesHostLink && source.Attr("network") == "":
 			name := cmp.Or(source.Attr("bridge"), source.Attr("dev"))
 			need("the interface "+name, "create it as on the other hosts"+change, "sys/class/net/"+name)
@@ -391,6 +399,7 @@ func Losses(root, node string, table *cltab.Table) (findings conf.Findings) {
 		}
 		d := b.Domain
 		doc, _ := guestlock.ParseElement(b.XML) // d was parsed from it
+		// Collect the paths to which the guest writes, and warn of those that only this machine has.
 		written := values(doc, "devices/pstore/path devices/memory/source/path")
 		for _, share := range doc.All("devices/filesystem") {
 			if share.First("readonly") == nil {
@@ -418,6 +427,7 @@ func Losses(root, node string, table *cltab.Table) (findings conf.Findings) {
 					"stop the guest, move it to an OCFS2 volume, and correct "+l.Guest.File)
 			}
 		}
+		// Check the files with the state of the TPM (*.permall) and the UEFI variables.
 		for _, file := range d.Firmware {
 			if shared, _ := locks.Locate([]guestlock.Image{{File: file}}); len(shared) == 0 {
 				if fix := unsaved(root, d, file, runs, live); fix != "" {
@@ -438,6 +448,7 @@ func Losses(root, node string, table *cltab.Table) (findings conf.Findings) {
 // isLocal reports whether a file or a folder is on a file system of one machine.
 func isLocal(path string) bool {
 	var fs unix.Statfs_t
+	// The magic numbers of statfs(2) for further shared file systems.
 	const gfs2, gpfs, lustre, beegfs = 0x01161970, 0x47504653, 0x0bd00bd0, 0x19830326
 	info, err := os.Stat(path)
 	if err != nil || info.Mode()&os.ModeDevice != 0 || unix.Statfs(path, &fs) != nil {
@@ -454,6 +465,8 @@ func isLocal(path string) bool {
 const copyLimit = 10 * time.Second
 
 // unsaved returns a fix if this host has firmware state that the volume lacks, and otherwise "".
+// file is the state of a TPM or the UEFI variables, which the hook copies to the volume. live is valid only if runs is
+// set.
 func unsaved(root string, d guestlock.Domain, file string, runs bool, live guestlock.Live) string {
 	locks, path := guestlock.New(root), filepath.Join(root, file)
 	local, _ := os.ReadFile(path)
@@ -465,9 +478,12 @@ func unsaved(root string, d guestlock.Domain, file string, runs bool, live guest
 	case err != nil && !os.IsPermission(err):
 		return err.Error()
 	case err != nil || !hasLocalState || bytes.Equal(local, saved):
+		// The copy is current, there is nothing to copy, or this user may not read the copy.
 	case runsSteadily && time.Since(info.ModTime()).Abs() > copyLimit:
+		// The hook should have copied the last change by now.
 		return "make sure that the volume has room, and type: o2cb_ctl libvirt disable && o2cb_ctl libvirt enable"
 	case !runs && saved == nil && len(hosts) == 0:
+		// The guest runs nowhere, and the volume has no copy at all.
 		return fmt.Sprintf("if %s last ran on this host, start it here once, with virsh start %[1]s, so that the hook copies the file; otherwise rename the file", d.Name)
 	}
 	return ""

@@ -3,6 +3,10 @@
 // Package guest is the program that starts, checks, migrates and stops a libvirt guest, for the setting guest of
 // cltab(5). It acts through virsh(1), but takes QEMU's process and the locks of the libvirt hook as the truth about
 // where the guest runs. Package decide chooses the actions.
+//
+// A guest is a virtual machine, and its definition is its XML file. The libvirt hook is a program of this project that
+// libvirt calls when a guest starts. It holds a cluster-wide lock for the guest, and so keeps it from running on two
+// hosts. In results, away is the name of another host on which the guest was found, or "".
 package guest
 
 import (
@@ -61,7 +65,7 @@ type guest struct {
 	Job
 	name string
 	machine
-	poll time.Duration
+	poll time.Duration // the pause between two tests of a condition in until
 }
 
 // machine is this host. Tests have their own.
@@ -69,7 +73,9 @@ type machine interface {
 	virsh(ctx context.Context, args ...string) (string, error)
 	pid(name string) int // of the guest's QEMU; 0: it does not run here
 	kill(pid int, signal syscall.Signal)
+	// protected reports whether the libvirt hook is enabled.
 	protected() bool
+	// definition returns an error if the guest's definition cannot be used on this host.
 	definition(name, file string) error
 	// boot returns the definition to boot from, or why a boot could lose data.
 	boot(name, file string) (*guestlock.Element, error)
@@ -79,6 +85,7 @@ type machine interface {
 	resolve(node string) (address string, named bool)
 }
 
+// run is the main function of the program. args are the action, the guest's name, and for a migration the destination.
 func run(args []string) error {
 	g := guest{machine: host{guestlock.New("/")}, poll: 250 * time.Millisecond}
 	if len(args) < 2 || json.Unmarshal([]byte(os.Getenv(jobVariable)), &g.Job) != nil {
@@ -89,6 +96,7 @@ func run(args []string) error {
 	defer stop()
 	g.record("") // an earlier daemon may have used the file
 	away, err := g.do(ctx, args[0], args[2:])
+	// A check fails if the guest is on another host. The other actions succeed, and name that host in their result.
 	switch {
 	case away != "" && args[0] == cltab.GuestCheck:
 		return errors.New(RunsOn(away))
@@ -101,6 +109,7 @@ func run(args []string) error {
 	return err
 }
 
+// record writes the result to the file from which the daemon reads it, if the job has one.
 func (g *guest) record(result string) {
 	if g.Result == "" {
 		return
@@ -174,6 +183,7 @@ func (g *guest) start(ctx context.Context) (away string, err error) {
 	if g.runs() {
 		return "", nil
 	}
+	// The start has failed. Another host may have started the guest meanwhile.
 	away = g.elsewhere()
 	if away != "" {
 		return away, nil
@@ -289,6 +299,8 @@ const (
 func (g *guest) stop(ctx context.Context) (away string, err error) {
 	gone := func() bool { return !g.runs() }
 	ran := g.runs()
+	// Escalate: the power button, virsh destroy, SIGTERM and SIGKILL. If another node may have the group already, go
+	// straight to SIGKILL.
 	if !g.Aborted {
 		grace, cancel := context.WithTimeout(ctx, g.StopTimeout)
 		defer cancel()
@@ -310,7 +322,9 @@ func (g *guest) stop(ctx context.Context) (away string, err error) {
 	if g.runs() {
 		return "", errors.New("QEMU has survived SIGKILL")
 	}
-	if ran && !g.Aborted { // the next host would take a lock that is still held for a running guest
+	if ran && !g.Aborted {
+		// Wait until the hook has released the guest's lock. Otherwise the next host would conclude that the guest
+		// still runs here.
 		g.until(ctx, signalLimit, func() bool { _, here, _ := g.holders(g.name, g.File); return !here })
 	}
 	if g.Leaves {
@@ -343,6 +357,8 @@ func (g *guest) migrate(ctx context.Context, node string) (away string, err erro
 	if err == nil && g.until(context.Background(), signalLimit, func() bool { return !g.runs() }) {
 		return node, nil
 	}
+	// The migration has not succeeded. Find the best explanation, and then make sure that the guest is not left
+	// paused.
 	if m := snapshots("/", g.name); m != nil && err != nil {
 		err = m // libvirt's own message has no advice
 	}
@@ -368,8 +384,9 @@ func (g *guest) migrate(ctx context.Context, node string) (away string, err erro
 	return "", err
 }
 
-// settle reports whether a failed migration has left the guest in a normal state. If the connection breaks in the
-// last step, libvirt leaves the guest paused, because the destination may have started it. The hook's locks tell.
+// settle resumes a guest that a failed migration has left paused, and reports whether the guest is in a normal state.
+// If the connection breaks in the last step, libvirt leaves the guest paused, because the destination may have started
+// it. So settle resumes it only if no other host holds its lock.
 func (g *guest) settle() bool {
 	if !g.runs() || g.state(context.Background()) != stateMigrating {
 		return true

@@ -38,7 +38,8 @@ func (h host) definition(name, file string) error {
 	if wrong != nil {
 		return wrong
 	}
-	if unsafeBoot(b, file, true) != nil { // boot explains a missing image better
+	// Leave this error to boot, which explains a missing image better than unshared does.
+	if unsafeBoot(b, file, true) != nil {
 		return nil
 	}
 	if m := unshared(h.locks, b.Domain); m != nil {

@@ -1,9 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package lint finds probable mistakes in a valid table: a file system or an address that each node
-// would take, a misspelt level, a cluster group that nothing starts, and an agent that needs Pacemaker.
+// Package lint finds probable mistakes in a valid table, cltab(5): a file system or an address that each node would
+// take, a misspelt level, a cluster group that nothing starts, and an agent that needs Pacemaker.
 //
-// Most findings lower the verdict. So if the table may be right, the fix also says how to confirm that.
+// A group is a named set of the table's lines, and a level, such as run, selects the lines that run. A cluster group
+// runs on one node at a time, and a local group on all nodes at once. A generated line is one that the parser has
+// derived from a setting or from another line.
+//
+// Most findings lower the verdict, the overall result that the administrator is shown. So if the table may be right,
+// the fix also says how to confirm that.
 package lint
 
 import (
@@ -30,6 +35,7 @@ import (
 func Check(root string, table *cltab.Table) (findings conf.Findings) {
 	groups := make(map[string][]cltab.Line)
 	for _, l := range table.Lines {
+		// Check the lines that the administrator has written, and all addresses.
 		if prefix, _ := l.Address(); prefix != "" || !l.Generated() {
 			groups[l.Group] = append(groups[l.Group], l)
 		}
@@ -37,6 +43,7 @@ func Check(root string, table *cltab.Table) (findings conf.Findings) {
 	for name, lines := range groups {
 		switch clustered := slices.Contains(table.Cluster, name); {
 		case !clustered && !slices.Contains(table.Local, name) && table.Unclear(name) == "":
+			// The group is local only by default: no setting says so.
 			findings = append(findings, exclusiveInLocalGroup(root, lines)...)
 		case clustered && table.Boot[name] == "":
 			findings = append(findings, warning(lines[0], cltab.CodeBoot,
@@ -108,6 +115,7 @@ func exclusiveInLocalGroup(root string, lines []cltab.Line) conf.Findings {
 func exclusiveResource(root string, l cltab.Line) string {
 	has := func(parameter string) bool { return slices.Contains(l.Own(), parameter) }
 	prefix, link := l.Address()
+	// types collects the types of file system that the line may mount.
 	var types []string
 	switch _, agent, _ := strings.Cut(l.Agent(), ":"); {
 	case prefix != "" && link != "lo", addressCommand().MatchString(l.Command) && !loopback().MatchString(l.Command),
@@ -137,6 +145,7 @@ func exclusiveResource(root string, l cltab.Line) string {
 func mountTypes(root string, args []string) (types []string) {
 	for _, arg := range args {
 		arg = strings.Trim(arg, `"'`)
+		// A bind mount or a remount does not mount a disk.
 		if strings.Contains(arg, "bind") && !filepath.IsAbs(arg) || strings.Contains(arg, "remount") {
 			return nil
 		}
@@ -184,6 +193,8 @@ func loneLevels(lines []cltab.Line, boot string) (findings conf.Findings) {
 	if boot == group.StopLevel {
 		boot = ""
 	}
+	// usual is the level at which the group normally starts. known has the standard levels, and those that occur
+	// twice.
 	usual := cmp.Or(boot, cltab.ServiceLevel)
 	known := []string{usual, cltab.ServiceLevel, group.StopLevel, group.TestLevel}
 	seen := make(map[string]bool)
@@ -197,13 +208,14 @@ func loneLevels(lines []cltab.Line, boot string) (findings conf.Findings) {
 	}
 	atUsual := func(l cltab.Line) bool { return l.Levels.Has(usual) }
 	for i, l := range lines {
-		precedes := slices.ContainsFunc(lines[i+1:], atUsual)
+		precedes := slices.ContainsFunc(lines[i+1:], atUsual) // a later line runs at the usual level
 		// A group that is started by hand may have one line for each task.
 		starts := precedes || boot != "" && slices.ContainsFunc(lines, atUsual)
 		for _, level := range wordLevels(l.Levels) {
 			if l.Mode == cltab.Off || slices.Contains(known, level) {
 				continue
 			}
+			// intended is the level that the administrator probably meant. It stays "" if the line looks right.
 			intended, code := misspelt(level, known), cltab.CodeLevels
 			noKnownLevel := !slices.ContainsFunc(known, l.Levels.Has)
 			skippedAtStart := starts && l.Mode != cltab.Test && noKnownLevel
@@ -229,6 +241,7 @@ func loneLevels(lines []cltab.Line, boot string) (findings conf.Findings) {
 // in which each character is a level.
 func wordLevels(levels cltab.Levels) []string {
 	names := levels.Names()
+	// Without a comma, the column is at most one word.
 	if !strings.Contains(string(levels), ",") && len(names) > 0 {
 		names = names[:1]
 	}
@@ -237,7 +250,8 @@ func wordLevels(levels cltab.Levels) []string {
 	})
 }
 
-// misspelt returns the known level that a level resembles, or "". run2 and restart are other words than run and start.
+// misspelt returns the known level that a level resembles, or "". A level that differs only by digits or by the prefix
+// "re" is taken as intended, such as "run2" beside "run", or "restart" beside "start".
 func misspelt(level string, known []string) string {
 	near := textfile.Nearest(level, known)
 	if strings.Trim(level, digits) == strings.Trim(near, digits) || level == "re"+near {

@@ -133,7 +133,8 @@ func (m *Member) applyNodeCommand(
 	node = m.names.resolve(cmp.Or(node, m.Node))
 	write := func(ctx context.Context, w *board.Wishes) error {
 		err := change(ctx, w, nodeKey(node))
-		for _, host := range m.names.knownNames(node)[1:] { // an older daemon reads only this one
+		// Repeat the command for the node's host name, which is the only name that an older daemon reads.
+		for _, host := range m.names.knownNames(node)[1:] {
 			if failed := change(ctx, w, nodeKey(host)); failed != nil && !errors.Is(failed, board.ErrAlone) {
 				return failed
 			}
@@ -181,6 +182,7 @@ func (m *Member) Move(ctx context.Context, group, to string) (message string, er
 	if desired.Frozen {
 		return "", fmt.Errorf("it is frozen; to unfreeze it, type: clinit thaw %s", group)
 	}
+	// First refuse a move that could not complete. Nothing has been changed yet.
 	k := owner.Keeper{Domain: s.domain, Group: group}
 	name := "" // the name that the target's daemon uses for itself
 	if to != "" {
@@ -210,6 +212,7 @@ func (m *Member) Move(ctx context.Context, group, to string) (message string, er
 			return "", err
 		}
 	}
+	// The target is published. Now ask the holder to resign.
 	atTarget, err := k.Move(ctx, name)
 	s.wake()
 	m.wakePeers(s)

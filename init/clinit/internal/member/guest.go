@@ -19,6 +19,7 @@ import (
 // A libvirt guest migrates only to a node whose daemon has offered to take it. An older daemon makes no offer. Each
 // note begins with the low bytes of a token, so it is valid only as long as the presence or the lease of its writer.
 
+// offerNote names the note in which a node says whether it would take a guest.
 func offerNote(group, node string) string { return libo2dlm.Name("o." + node + "/" + group) }
 
 // failureNote names one part of the reason why a migration has failed. libvirt's messages do not fit into one note.
@@ -26,6 +27,7 @@ func failureNote(group string, part int) string {
 	return libo2dlm.Name(fmt.Sprintf("f%d.%s", part, group))
 }
 
+// failureParts is the largest number of notes for one reason.
 const failureParts = 8
 
 // Accept is the GroupPlan.Offer of a node that would take the guest.
@@ -57,9 +59,10 @@ func (pl *poller) publishOffers(groups map[string]GroupPlan) {
 	token, _ := pl.ownPresence.Token()
 	if pl.rewriteDue() {
 		for name := range pl.offered {
-			pl.offered[name] = "?" // differs from every note
+			pl.offered[name] = "?" // differs from every note, so that the offer is written again
 		}
 	}
+	// Visit the earlier offers too. An empty note withdraws one that is no longer in the plan.
 	names := slices.Collect(maps.Keys(pl.offered))
 	for name, p := range groups {
 		if _, listed := pl.offered[name]; p.Offer != "" && !listed {
@@ -106,6 +109,7 @@ func (s *session) offers(ctx context.Context, group string, peers map[string]pee
 
 // readGuest adds to g the offers, and the migration failure that a remote owner reports. Call it after reading the
 // target, which ReportFailure clears last.
+// mine says that this node owns the guest. token is that of a remote owner's lease.
 func (pl *poller) readGuest(name string, mine bool, token libo2dlm.Token, g *Group) (err error) {
 	if mine || pl.currentPlan().Ordered {
 		g.Offers, err = pl.offers(pl.ctx, name, pl.peers)
@@ -113,6 +117,7 @@ func (pl *poller) readGuest(name string, mine bool, token libo2dlm.Token, g *Gro
 			return err
 		}
 	}
+	// Join the parts of the failure. The first part that does not fill its note is the last.
 	var text string
 	for part := 0; g.Holder != "" && part < failureParts && len(text) == part*board.MaxNote; part++ {
 		note, err := board.Hear(pl.ctx, pl.domain, failureNote(name, part))
@@ -161,7 +166,8 @@ func (m *Member) ReportFailure(group, target, why string) {
 	why = time.Now().Format(time.TimeOnly) + " " + why
 	m.updateGuestNotes(group, func(s *session) error {
 		text := tokenPrefix(m.token(group)) + why
-		for part := min(len(text)/board.MaxNote, failureParts-1); part >= 0; part-- { // a reader begins with the first
+		// Write the last part first, because a reader begins with the first part.
+		for part := min(len(text)/board.MaxNote, failureParts-1); part >= 0; part-- {
 			chunk := text[part*board.MaxNote : min(len(text), (part+1)*board.MaxNote)]
 			if err := board.Say(s.ctx, s.domain, failureNote(group, part), chunk); err != nil {
 				return err

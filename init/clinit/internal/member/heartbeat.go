@@ -27,7 +27,8 @@ import (
 // So the daemon registers as a user of every running region, as a mount does. Like the groups, that use outlives the
 // daemon: the next one inherits it, and only a daemon that shuts down for good releases it.
 //
-// The exception is a private region. It must stop with its umount, or the removal of its disk would reset this node.
+// The exception is a private region, which no other node uses (private.go). It must stop with its umount, or the
+// removal of its disk would reset this node.
 //
 // A daemon that cannot join uses no region. A node that writes heartbeats and is not connected, for example because of
 // another threshold, keeps all other nodes from joining and mounting. So its heartbeat must end with its failed mount.
@@ -35,16 +36,18 @@ import (
 // regionUse records the heartbeat regions that this node's daemons use. It is stored as JSON. It belongs to the
 // goroutine of Member.Run while that runs.
 type regionUse struct {
-	path string // of the record; "": there is none, and no region is used
-	Boot string
+	path string   // of the record; "": there is none, and no region is used
+	Boot string   // the boot ID; a record from another boot is ignored
 	Used []string // names of regions
 	Lost bool     // all regions stopped while this node was in the lock domain
 
 	shared []string // the running regions in which this daemon has seen another node
 
-	warn func(message string) // the stop of the last region also leaves the idle lock domains of other programs
+	warn func(message string) // gets the warnings of leaving idle lock domains, as the stop of the last region does
 }
 
+// loadRegionUse reads the record that an earlier daemon has left since the last boot. Without one, no region is in
+// use.
 func loadRegionUse(path string) *regionUse {
 	b := &regionUse{path: path, Boot: BootID()}
 	if path == "" {
@@ -85,6 +88,7 @@ func (m *Member) useRegions(ctx context.Context) {
 
 // inTransition returns the regions that another process is starting or stopping. To become a user of one would start it
 // again after an interrupted mount or an unmount.
+// Such a region has a device, but no users.
 func inTransition(c *cluster.Cluster, used []string) (regions []string) {
 	for _, r := range c.Regions {
 		if r.Device == "" || slices.Contains(used, r.Name) {
@@ -115,7 +119,8 @@ func (m *Member) ReleaseRegions(ctx context.Context) error { return m.regions.re
 // regionTimeout limits the time to begin or end the use of a running region.
 const regionTimeout = 10 * time.Second
 
-// use makes this daemon a user of the running regions of c, with some exceptions.
+// use makes this daemon a user of the running regions of c, apart from those in except. It forgets the regions that
+// have stopped.
 func (u *regionUse) use(ctx context.Context, c *cluster.Cluster, except []string) error {
 	used := slices.DeleteFunc(slices.Clone(u.Used), func(name string) bool { return c.Region(name) == nil })
 	var errs error
@@ -138,6 +143,7 @@ func (u *regionUse) use(ctx context.Context, c *cluster.Cluster, except []string
 	return errors.Join(errs, u.save(used, u.Lost))
 }
 
+// save sets Used and Lost, and writes the record if they have changed.
 func (u *regionUse) save(used []string, lost bool) error {
 	if u.path == "" || slices.Equal(used, u.Used) && lost == u.Lost {
 		return nil
@@ -151,7 +157,7 @@ func (u *regionUse) save(used []string, lost bool) error {
 	if err := file.Write(text, 0o600); err != nil {
 		return err
 	}
-	_ = file.Reserve(2 * len(text)) // the next save tries again
+	_ = file.Reserve(2 * len(text)) // keeps room for a later record; after an error the next save tries again
 	return nil
 }
 
@@ -231,6 +237,7 @@ func (m *Member) join(ctx context.Context) (*libo2dlm.Domain, error) {
 	if m.regions.path == "" || c == nil || c.Mode() == cluster.GlobalHeartbeat {
 		return m.joinUnlessUnsafe(ctx)
 	}
+	// If all regions that this node's daemons used have stopped, the heartbeat was interrupted.
 	isActive := func(name string) bool { return c.Region(name) != nil }
 	if len(m.regions.Used) > 0 && !slices.ContainsFunc(m.regions.Used, isActive) {
 		m.markRegionsLost()
@@ -238,6 +245,8 @@ func (m *Member) join(ctx context.Context) (*libo2dlm.Domain, error) {
 	if !slices.ContainsFunc(c.Regions, func(r cluster.Region) bool { return r.Device != "" }) {
 		return nil, errors.New("no heartbeat runs on this node: mount a volume, or type o2cb_ctl heartbeat start DEVICE")
 	}
+	// Leave an old domain that was joined under a lost or an unrecorded heartbeat. That is safe only when no cluster
+	// group is left on this node. Vacate reports that, and first kills the groups if the heartbeat was lost.
 	if (m.regions.Lost || len(m.regions.Used) == 0) && m.Vacate(m.regions.Lost) {
 		if _, err := usage.New("/", stack.New("/", m.Log)).Leave(ctx, []string{owner.DomainName}); err != nil {
 			return nil, fmt.Errorf("the heartbeat has stopped while the lock domain %s was open, and this node cannot leave the domain: reboot the node (%w)",
@@ -254,6 +263,7 @@ func (m *Member) join(ctx context.Context) (*libo2dlm.Domain, error) {
 		m.useRegions(ctx)
 		domain, err = m.Join(ctx)
 	}
+	// A daemon that cannot join must use no region; see the top of this file.
 	if err != nil && ctx.Err() == nil && !m.nodeIsInDomain() {
 		err = errors.Join(err, m.regions.releaseAfterFailedJoin(ctx, libo2cb.New(libo2cb.Options{WarnOfHandOver: m.regions.warn})))
 	}

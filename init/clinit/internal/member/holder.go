@@ -24,12 +24,13 @@ import (
 // probePolls is for how many polls a probe is trusted if nothing happens.
 const probePolls = 600
 
-// probe is the last proof that the daemon of another node holds a lease.
+// probe is the cached result of asking the lock manager who holds a lease. It is the last proof that the daemon of
+// another node holds that lease.
 type probe struct {
-	node          string
-	lease, daemon libo2dlm.Token
-	poll          int
-	outdated      bool // by a notification, for example
+	node          string         // the holder
+	lease, daemon libo2dlm.Token // the tokens of the lease, and of the holder's presence
+	poll          int            // the poll that made the probe
+	outdated      bool           // the probe must be repeated, for example after a notification
 }
 
 // expireProbes marks as outdated the probes that are too old, and those of groups that are not fresh.
@@ -46,6 +47,8 @@ func (pl *poller) expireProbes(groups map[string]GroupPlan) {
 
 // findHolder returns the node that holds the lease of a group. That is this node if a daemon died here while holding
 // it, because no other node can acquire it then.
+//
+// node is "" if the lease is free, or if unknown is set, which means that the holder cannot be read.
 func (pl *poller) findHolder(name string) (node string, token libo2dlm.Token, unknown bool) {
 	if p, is := pl.probed[name]; is && pl.stillHolds(name, p) {
 		return p.node, p.lease, false
@@ -56,6 +59,7 @@ func (pl *poller) findHolder(name string) (node string, token libo2dlm.Token, un
 	switch {
 	case err == nil:
 		pl.names.learn(string(o.Info))
+		// Cache the result only for a daemon that notifies the others of each change.
 		if daemon := pl.peers[node]; daemon.pulses && pl.heldByDaemon(pl.ctx, name, o.Token) {
 			pl.probed[name] = probe{node: node, lease: o.Token, daemon: daemon.token, poll: pl.polls}
 		}
@@ -78,14 +82,17 @@ func (s *session) heldByDaemon(ctx context.Context, name string, token libo2dlm.
 
 // stillHolds reports whether the result of a probe can be used again.
 func (pl *poller) stillHolds(name string, p probe) bool {
+	// The holder's daemon has left or restarted.
 	if pl.peers[p.node].token != p.daemon {
 		return false
 	}
+	// Reading the owner record is safe at any time, unlike a probe; see the top of this file.
 	o, err := pl.lease(name).Record(pl.ctx)
 	same := err == nil && o.Token == p.lease
 	if same && !p.outdated {
 		return true
 	}
+	// A probe is due, but could block for 12 seconds while the holder is suspect. Keep the old result.
 	if (same || errors.Is(err, libo2dlm.ErrOwnerUnknown)) && pl.suspects.has(p.node) {
 		pl.dirty.add(name) // the probe follows when the suspicion has ended
 		return true
@@ -120,12 +127,14 @@ func (s *suspects) beginRead(node string, due time.Time) {
 	s.reading, s.due = node, due
 }
 
+// set ends a round of reading pulses. silent are the nodes whose pulse was missing or slow.
 func (s *suspects) set(silent []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.silent, s.reading = silent, ""
 }
 
+// all returns the silent nodes, and the node whose pulse is being read if that read is overdue.
 func (s *suspects) all() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -12,6 +12,17 @@
 //   - The presence is a lease that a daemon holds while it is in the cluster (peers.go, presence.go).
 //   - The pulse is a note that a daemon changes regularly, to show that it does not hang (pulse.go).
 //   - A report has the details that clstat shows about other nodes (report.go).
+//
+// The package also uses these words:
+//   - A group is a set of services from the table, cltab(5). A cluster group runs on one node at a time, and a local
+//     group on each node independently.
+//   - A lease is the cluster-wide lock of a group. The node that holds it is the group's owner or holder. To resign is
+//     to release it. Its token is a number that changes each time the lease is acquired.
+//   - The target is the node to which a group was told to move.
+//   - A peer is the daemon of another node. An older daemon is one of an earlier version.
+//   - A suspect is a node that may be dying, because its pulse is missing (holder.go).
+//   - A session lasts from joining the lock domain until losing it.
+//   - A poll is one round of publishing this node's state and reading that of the others.
 package member
 
 import (
@@ -74,14 +85,14 @@ type Member struct {
 	Options
 	regions       *regionUse
 	names         names
-	pulseInterval time.Duration // defaultPulseInterval, except in tests
-	joinTried     chan struct{} // closed after the first attempt to join
-	resigning     sync.WaitGroup
+	pulseInterval time.Duration  // defaultPulseInterval, except in tests
+	joinTried     chan struct{}  // closed after the first attempt to join
+	resigning     sync.WaitGroup // the calls of Resign that still run in the background
 	failures      errorlog.Filter
 
-	fencing   fencing
-	members   split.Members
-	freshJoin atomic.Bool // this node was outside the domain before the next session
+	fencing   fencing       // see awaitFence
+	members   split.Members // the daemons that have answered before a join; see checkJoin
+	freshJoin atomic.Bool   // this node was outside the domain before the next session
 
 	mu     sync.Mutex
 	view   View
@@ -197,6 +208,7 @@ func (m *Member) Run(ctx context.Context) {
 func (m *Member) runSession(ctx context.Context, domain *libo2dlm.Domain, joined func()) {
 	sessionCtx, end := context.WithCancelCause(ctx)
 	s := m.newSession(sessionCtx, domain)
+	// End the session as soon as the domain is lost.
 	go func() {
 		select {
 		case <-domain.Lost():
@@ -213,11 +225,13 @@ func (m *Member) runSession(ctx context.Context, domain *libo2dlm.Domain, joined
 	s.workers.Go((&reporter{Member: m, session: s, heads: make(map[string]string)}).run)
 	newPoller(m, s).run()
 	s.workers.Wait()
+	// The session has ended. If the daemon is not exiting, the cause is that the domain was lost.
 	if ctx.Err() == nil {
 		m.markRegionsLost()
 	}
 	m.update(func(v *View) {
 		*v = View{JoinErr: owner.ErrLost, RunIsFull: v.RunIsFull, Groups: v.Groups, Nodes: v.Nodes}
+		// Forget what the other nodes have published. An owned group stays, marked as Lost, until the caller resigns.
 		for name, g := range v.Groups {
 			m.setGroup(name, Group{Owned: g.Owned, Lost: g.Owned, Inherited: g.Inherited, Busy: g.Busy})
 		}

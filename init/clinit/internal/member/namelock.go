@@ -67,12 +67,14 @@ func isClusterGroup(ctx context.Context, domain *libo2dlm.Domain, name string) (
 	return busy, err
 }
 
-// FindClashes returns those of the local groups in names that run as cluster groups. To find out, it has to join the
-// lock domain, and a node in a lock domain must not lose its heartbeat. So unless member is set, which means that the
-// table has cluster groups, it checks only names for which this node has stored a desired state.
-func (m *Member) FindClashes(ctx context.Context, names []string, member bool) []string {
+// FindClashes returns those of the local groups in names that run as cluster groups on another node. hasClusterGroups
+// says that this node's table has cluster groups.
+//
+// To find out, it has to join the lock domain, and a node in a lock domain must not lose its heartbeat. So a node
+// without cluster groups checks only the names for which it has stored a desired state.
+func (m *Member) FindClashes(ctx context.Context, names []string, hasClusterGroups bool) []string {
 	wishes := &board.Wishes{Dir: m.Dir}
-	if !member {
+	if !hasClusterGroups {
 		names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !wishes.Knows(name) })
 	}
 	if len(names) == 0 {
@@ -115,7 +117,7 @@ type localLocks struct {
 
 type localLock struct {
 	lock  *libo2dlm.Hold
-	since time.Time
+	since time.Time // when the lock was taken or last renewed
 }
 
 // expire releases the locks of groups that do not run and are not about to start.
@@ -159,6 +161,8 @@ func (m *Member) ReserveLocal(ctx context.Context, group string) (busy bool) {
 	return busy
 }
 
+// lockLocal takes the shared name lock of a local group, unless this node has it. busy means that the owner of a
+// cluster group holds it.
 func (s *session) lockLocal(ctx context.Context, group string) (busy bool, err error) {
 	s.localLocks.mu.Lock()
 	defer s.localLocks.mu.Unlock()

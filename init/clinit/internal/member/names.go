@@ -70,8 +70,8 @@ func BootID() string {
 // own and host are constant. mu guards cluster and aliases. An alias differs from the name of its node, and is never
 // removed.
 type names struct {
-	own  string // of this node
-	host string // of this machine; "": the daemon was given a node name that is not this machine's
+	own  string // the name of this node
+	host string // the host name; "": the daemon was given a node name that is not this machine's
 
 	mu      sync.Mutex
 	cluster cluster.Cluster   // only the names of its nodes
@@ -106,12 +106,15 @@ func (n *names) resolve(name string) string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	node, found := n.match(name)
+	// Any name of this node resolves to the one that this daemon uses.
 	if own, _ := n.match(n.own); node == own || !found && name == n.host {
 		return n.own
 	}
 	return node
 }
 
+// match returns the node that has a name, either in cluster.conf or as its host name. If none has, it returns name.
+// The caller holds mu.
 func (n *names) match(name string) (node string, found bool) {
 	if n.cluster.Node(name) != nil {
 		return name, true

@@ -81,10 +81,11 @@ const (
 	ellipsis    = "…"
 )
 
+// encodeDetail returns the detail note for a group that this node owns. It shortens Trouble to fit.
 func encodeDetail(token libo2dlm.Token, p GroupPlan) string {
 	var flags byte
 	if p.Crashes > 0 {
-		flags = byte((p.Crashes-1)%(unsteadyBit-1) + 1) // wraps around to 1
+		flags = byte((p.Crashes-1)%(unsteadyBit-1) + 1) // the seven bits hold 1 to 127, and wrap around to 1
 	}
 	if !p.Steady {
 		flags |= unsteadyBit
@@ -105,6 +106,7 @@ func decodeDetail(note string, token libo2dlm.Token, g *Group) bool {
 	if len(note) < detailHead || !strings.HasPrefix(note, tokenPrefix(token)) {
 		return false
 	}
+	// The two bytes follow the four of the token.
 	flags := note[4]
 	g.Observed = note[5]
 	g.Trouble = note[detailHead:]
@@ -116,7 +118,7 @@ func decodeDetail(note string, token libo2dlm.Token, g *Group) bool {
 // groupStatus is the content of the state note and the detail note of a group.
 type groupStatus struct {
 	state, detail string
-	revision      uint64
+	revision      uint64 // GroupPlan.Revision; it is in neither note
 }
 
 // publishStatus writes the changed statuses of the owned groups, and notifies the other nodes.
@@ -155,7 +157,8 @@ func (pl *poller) publishStatus(groups map[string]GroupPlan) {
 
 // rewriteDue reports whether this poll writes this node's notes again, because a daemon has joined or left. When the
 // master of a lock leaves the domain, the kernel can lose the lock's value for all nodes except the writer, so
-// verifyStatus does not notice. The second time is for a daemon that was still in the domain at the first.
+// verifyStatus does not notice. The notes are rewritten in the next poll, and again some polls later, in case
+// the daemon that left was still in the domain the first time.
 func (pl *poller) rewriteDue() bool {
 	since := pl.polls - pl.peersChangedAt
 	return since == 1 || since == 2*slowPolls
@@ -202,6 +205,8 @@ func (pl *poller) readStatus(group string) (s groupStatus, err error) {
 // readRemoteStatus adds to g the status that its owner on another node has published.
 func (pl *poller) readRemoteStatus(group string, token libo2dlm.Token, g *Group) error {
 	s, err := pl.readStatus(group)
+	// The detail note proves that the state is from the current owner. An older daemon writes none, so its state is
+	// taken without that proof.
 	if decodeDetail(s.detail, token, g) || !pl.peers[g.Holder].pulses {
 		g.Status = s.state // otherwise the state is still that of the previous owner
 	}
@@ -221,6 +226,7 @@ func (pl *poller) verifyStatus(group string) error {
 	return err
 }
 
+// revisions returns the value for View.Published.
 func revisions(published map[string]groupStatus) map[string]uint64 {
 	all := make(map[string]uint64, len(published))
 	for name, s := range published {

@@ -10,11 +10,11 @@ import (
 
 // A probe of a presence costs a message. If each daemon probed all others at each poll, the traffic would grow with the
 // square of the cluster's size. So a daemon watches only the next few peers in the order of their names. If one of
-// these has left, it notifies and wakes the other daemons, which then probe all. As long as any daemon polls, the first one that has
-// left after it in that order is noticed.
+// these has left, it notifies and wakes the other daemons, which then probe all. So as long as any daemon
+// polls, it notices the first daemon after it in that order that has left.
 
 const (
-	watchedPeers = 3
+	watchedPeers = 3 // how many peers a daemon probes at each poll
 
 	// presencePolls is after how many poll intervals each presence is probed in any case. It keeps the kernel from
 	// forgetting the name (see holder.go).
@@ -29,7 +29,7 @@ const (
 	duePeers                       // also the watched ones, and those whose last probe is old
 	dueAndAbsent                   // also those of the nodes without a daemon
 	knownPeers                     // those of all peers
-	allNodes
+	allNodes                       // those of all nodes, with or without a daemon
 )
 
 // inScope returns a function that reports whether the presence of a node is to be probed now.
@@ -38,7 +38,8 @@ func (pl *poller) inScope(scope probeScope) func(node string) bool {
 		return pl.suspects.has
 	}
 	watched := pl.watched()
-	// A daemon that is silent or hangs may not watch its share, and an older one tells no other.
+	// Watching only a few peers relies on the other daemons. One that is silent or hangs may not watch its own peers,
+	// and an older one notifies no other daemon. In these cases, probe all peers.
 	all := scope >= knownPeers || pl.hasOlderPeer() || len(pl.suspects.all())+len(pl.viewWithoutGroups().Hung) >= watchedPeers
 	return func(node string) bool {
 		if _, known := pl.peers[node]; !known {

@@ -10,10 +10,14 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/stack"
 )
 
+// A heartbeat region is shared if another node has been seen alive in it, and otherwise private. The daemon keeps
+// shared regions running, and must let private ones stop (heartbeat.go).
+
 // liveNodes maps the name of a heartbeat region to the numbers of the nodes that are alive in it.
 type liveNodes map[string][]int
 
-// readLiveNodes asks the kernel. It finds no node without debugfs, and does not ask about an only region.
+// readLiveNodes asks the kernel which nodes are alive in each region. It finds no node without debugfs. It returns nil
+// if there are fewer than two regions.
 func (m *Member) readLiveNodes(c *cluster.Cluster) liveNodes {
 	if len(c.Regions) < 2 {
 		return nil

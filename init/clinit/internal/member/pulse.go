@@ -54,10 +54,10 @@ func (m *Member) sendPulse(s *session) {
 
 // pulse is what a reader knows of the pulses of one daemon.
 type pulse struct {
-	token   libo2dlm.Token // of its presence
-	note    string
-	missing int
-	hung    bool
+	token   libo2dlm.Token // of the daemon's presence
+	note    string         // the last pulse that was read
+	missing int            // the consecutive prompt readings without a new pulse
+	hung    bool           // the daemon is stopped, or its main loop hangs
 }
 
 // next returns the state after one more reading. prompt means that the lock was granted without delay.
@@ -68,6 +68,7 @@ func (p pulse) next(note string, prompt bool) pulse {
 		p.missing = 0
 		p.hung = strings.HasSuffix(note, stuckMark)
 	case !prompt:
+		// The lock was slow, so the writer may be blocked on it too. That is no evidence of a hang.
 		p.missing = 0
 	default:
 		p.missing++
@@ -77,6 +78,7 @@ func (p pulse) next(note string, prompt bool) pulse {
 }
 
 // readPulses reads the pulse of each peer once, and publishes which of them hang.
+// prev is its result of the previous round.
 func (m *Member) readPulses(s *session, prev map[string]pulse) map[string]pulse {
 	now := make(map[string]pulse)
 	var hung, silent []string
@@ -84,7 +86,8 @@ func (m *Member) readPulses(s *session, prev map[string]pulse) map[string]pulse 
 		if !peer.pulses {
 			continue
 		}
-		// The first reading is exclusive too, so that the lock's gate is not new when that node is dying.
+		// The first reading is exclusive too. An exclusive request uses a second lock, the gate, and the first use of
+		// a lock can block while a node is dying (holder.go).
 		p, known := prev[node]
 		began := time.Now()
 		s.suspects.beginRead(node, began.Add(m.pulseInterval/4))
@@ -118,6 +121,7 @@ func (m *Member) readPulses(s *session, prev map[string]pulse) map[string]pulse 
 	return now
 }
 
+// readPulse returns the pulse of a node. With exclusive it takes the note's lock as a writer does, but writes nothing.
 func (s *session) readPulse(node string, exclusive bool) (note string, err error) {
 	if !exclusive {
 		return board.Hear(s.ctx, s.domain, pulseNote(node))

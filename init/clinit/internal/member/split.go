@@ -18,6 +18,9 @@ import (
 	"github.com/o2cb-go/o2cb/libo2dlm"
 )
 
+// The lock domain is split if two sets of nodes each have their own domain of the same name. Both sides can then hold
+// each lease. This file connects the daemon to package split, which prevents and detects that.
+
 // joinUnlessUnsafe joins the lock domain, unless that could split it. Any goroutine may call it.
 func (m *Member) joinUnlessUnsafe(ctx context.Context) (*libo2dlm.Domain, error) {
 	if err := m.checkJoin(ctx); err != nil {
@@ -39,6 +42,8 @@ func (m *Member) checkJoin(ctx context.Context) error {
 	return nil
 }
 
+// nodeIsInDomain reports whether this node's kernel has joined clinit's lock domain. A node stays in the domain when
+// its daemon exits.
 func (m *Member) nodeIsInDomain() bool {
 	mount, err := stack.New("/", m.Log).DLMFS()
 	if err == nil {
@@ -53,6 +58,7 @@ func (m *Member) watchForSplit(s *session, ownPresence *libo2dlm.Lease) {
 	if m.Network == nil {
 		return
 	}
+	// alone stays true until another daemon has been present.
 	alone := m.freshJoin.Swap(false) // after a restart, the earlier members are unknown
 	detector := split.New(split.Options{Node: m.Node, Network: wakingNetwork{m.Network, s},
 		Alone: func() bool {
@@ -81,6 +87,7 @@ func (m *Member) watchForSplit(s *session, ownPresence *libo2dlm.Lease) {
 	})
 }
 
+// checkSplit asks the missing nodes once, and updates View.Split and View.Reboot.
 func (m *Member) checkSplit(ctx context.Context, detector *split.Detector) {
 	prev := m.viewWithoutGroups()
 	separate := detector.Check(ctx, prev.Missing())

@@ -10,7 +10,7 @@ func StoredLevel(dir, group string) (string, error) {
 	return desired.Level, err
 }
 
-// StoredHalt reports whether the copies in dir say that the cluster is halted.
+// StoredHalt reports whether the desired states that this node has stored in dir say that the cluster is halted.
 func StoredHalt(dir string) bool {
 	level, err := StoredLevel(dir, haltKey)
 	return err == nil && level == haltLevel

@@ -30,6 +30,7 @@ func Check(name string) error {
 // cannot tell: an empty bridge has no carrier either, and NetworkManager may not have noticed the return yet.
 func awaitsCarrier(link *net.Interface) bool {
 	all, _ := link.Addrs() // after an error there are none
+	// An interface that has an address is not waiting to be configured.
 	if slices.ContainsFunc(all, func(a net.Addr) bool { n, ok := a.(*net.IPNet); return ok && n.IP.IsGlobalUnicast() }) {
 		return false
 	}
@@ -41,7 +42,9 @@ func awaitsCarrier(link *net.Interface) bool {
 		out, _ := cmd.Output() // it is empty if NetworkManager is not installed or does not run
 		return strings.TrimSuffix(string(out), "\n")
 	})
-	if ctx.Err() != nil { // a failed start is repeated, but lost routes need an administrator
+	if ctx.Err() != nil {
+		// NetworkManager has not answered, so refuse the address if the link is down. A refused start is repeated, but
+		// lost routes need an administrator.
 		return link.Flags&net.FlagRunning == 0
 	}
 	return pending
@@ -56,6 +59,7 @@ func hasPendingProfile(device string, query func(args ...string) string) bool {
 		return false
 	}
 	for line := range strings.FieldsSeq(query("AUTOCONNECT,ACTIVE,UUID,TYPE", "connection", "show")) {
+		// Look for a profile that connects automatically ("yes") and is not active ("no").
 		profile, pending := strings.CutPrefix(line, "yes:no:")
 		if !pending {
 			continue

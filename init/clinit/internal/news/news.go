@@ -6,6 +6,8 @@
 // The note has a sequence number and the topics of the latest notifications. A reader that has missed more
 // notifications than the note holds has to read everything. Older daemons write any new text into the note and read
 // everything when it changes, so old and new daemons understand each other.
+//
+// A note is the value block of a cluster-wide lock: a short text that all nodes can read.
 package news
 
 import (
@@ -62,6 +64,7 @@ func extend(note string, names []string) string {
 	return string(block)
 }
 
+// decode parses the note. ok is false if the note is empty, damaged, or from an older daemon.
 func decode(note string) (sequence uint64, topics []Topic, ok bool) {
 	if len(note) < headSize || len(note) > board.MaxNote || note[0] != mark {
 		return 0, nil, false
@@ -87,6 +90,7 @@ func (r *Reader) Read(ctx context.Context, d *libo2dlm.Domain) (topics []Topic, 
 }
 
 // between returns the topics of the notifications between two versions of the note.
+// missed is true if they cannot be determined: a version cannot be parsed, or the later one no longer has all of them.
 func between(was, now string) (topics []Topic, missed bool) {
 	if was == now {
 		return nil, false

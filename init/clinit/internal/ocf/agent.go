@@ -6,6 +6,10 @@
 //
 // Each start, monitor and stop is one run of the program clinit-ocf, which calls the agent and judges its
 // exit status. Promotable resources and clones are not supported.
+//
+// An agent is a script that manages one kind of service, and a resource is an agent with its parameters. A monitor is
+// the action that reports whether the resource runs. A probe is a single monitor that also accepts a resource which
+// was never started.
 package ocf
 
 import (
@@ -80,7 +84,8 @@ func (a agent) howToInstall() string {
 	return "install it as " + a.path()
 }
 
-// outcome converts the error of an agent's command into a status. reason is empty if the agent was executed.
+// outcome converts the error of an agent's command into a status. reason says why the agent could not be executed, and
+// is empty if it was.
 func (a agent) outcome(err error) (s status, reason string) {
 	exit, ran := errors.AsType[*exec.ExitError](err)
 	switch {
@@ -198,10 +203,12 @@ const defaultAgentTimeout = 5 * time.Minute
 func Command(l cltab.Line, env []string) (argv, newEnv []string) {
 	for _, p := range parameters(l) {
 		env = append(env, parameterPrefix+p.name+"="+p.value)
+		// Agents read this one without the prefix.
 		if p.name == checkLevel {
 			env = append(env, p.name+"="+p.value)
 		}
 	}
+	// The interval is at least 1 ms, because 0 would mark the monitor as a probe.
 	milliseconds := func(name string, d time.Duration) string { return fmt.Sprintf("%s=%d", name, d.Milliseconds()) }
 	return l.Own()[:fixedWords], append(env, milliseconds(timeoutVariable, cmp.Or(l.Timeout, defaultAgentTimeout)),
 		milliseconds(intervalVariable, max(l.Watch.Interval, time.Millisecond)),

@@ -39,12 +39,13 @@ func Check(ctx context.Context, root, node string, table *cltab.Table) conf.Find
 		metadata *metadata
 		err      error
 	}
+	// Fetch the metadata of all agents in parallel.
 	answers := make(map[string]*answer)
 	var calls sync.WaitGroup
 	for _, l := range table.Lines {
 		if name := l.Agent(); name != "" && answers[name] == nil {
 			if agent := newAgent(root, name); !agent.missing() && trust.Check(agent.path()) != nil {
-				continue // a check must not run it, and standby.Untrusted reports it
+				continue // other users can change the agent, so do not run it; standby.Untrusted reports it
 			}
 			a := new(answer)
 			answers[name] = a
@@ -65,6 +66,7 @@ func Check(ctx context.Context, root, node string, table *cltab.Table) conf.Find
 		case a.err == nil:
 			c.compare()
 		case l.Generated(), c.agent.missing() && !table.Policy(l.Group).Allows(node):
+			// The line from which this one was generated gets the finding, or this node does not need the agent.
 		default:
 			c.unusable(a.err)
 		}
@@ -119,7 +121,7 @@ func installed(root string) []string {
 
 // compare compares the line with its agent's metadata.
 func (c *checker) compare() {
-	// A time that is not the default is the administrator's choice.
+	// Warn only of a default timeout that is too short. Any other one is the administrator's choice.
 	action := c.line.Own()[1]
 	hasDefaultTimeout := c.line.Mode == cltab.Wait && c.line.Timeout == cltab.DefaultAgentTimeout
 	if advised := c.metadata.advisedTimeout(action); hasDefaultTimeout && advised > c.line.Timeout {
@@ -141,7 +143,7 @@ func (c *checker) compare() {
 		c.report(cluster.SeverityWarning, fmt.Sprintf("the deprecated agent %s", c.agent),
 			"a maintained one", "see "+c.manual())
 	}
-	known := make(map[string]bool) // given, also by a misspelt or an old name
+	known := make(map[string]bool) // the parameters that have a value, also under a misspelt or an old name
 	for _, p := range given {
 		for _, name := range c.checkParameter(p) {
 			known[name] = p.value != ""
@@ -177,7 +179,8 @@ func (c *checker) needsPromotion(given []parameter) bool {
 	return c.metadata.monitorsOnlyRoles()
 }
 
-// checkParameter checks one parameter, and returns the names of those that it stands for.
+// checkParameter checks one parameter. It returns the names of the declared parameters that p stands for: its own, its
+// replacements, or the one of which it is a misspelling. These are then not also reported as missing.
 func (c *checker) checkParameter(p parameter) []string {
 	var names []string
 	for _, d := range c.metadata.Parameters {
@@ -340,7 +343,7 @@ func parseMetadata(text []byte) (*metadata, error) {
 // advisedTimeout returns the time that the agent asks for an action, or 0.
 func (m *metadata) advisedTimeout(action string) (longest time.Duration) {
 	for _, a := range m.Actions {
-		text := strings.TrimSuffix(a.Timeout, "in") // 5min
+		text := strings.TrimSuffix(a.Timeout, "in") // turns "5min" into "5m"; a plain number means seconds
 		if _, err := strconv.Atoi(text); err == nil {
 			text += "s"
 		}

@@ -31,10 +31,10 @@ var secretName = lazy.Regexp(`(?i)pass|pwd|secret|token|credential|key$`)
 // goroutine owns it until the command has exited.
 type output struct {
 	to        io.Writer
-	secrets   []string
-	pending   []byte // a line that has not ended
-	reason    string
-	lastError string // of an agent that gives no reason
+	secrets   []string // the values to remove, longest first
+	pending   []byte   // a line that has not ended
+	reason    string   // from the last line with reasonPrefix
+	lastError string   // from the last line with "ERROR: ", for an agent that gives no reason
 }
 
 // newOutput returns the output of an agent with that environment.
@@ -63,6 +63,7 @@ func (o *output) Write(text []byte) (int, error) {
 	return len(text), nil
 }
 
+// flush forwards the pending line without its secrets, and remembers it if it explains a failure.
 func (o *output) flush() {
 	line := string(o.pending)
 	o.pending = o.pending[:0]
@@ -98,6 +99,8 @@ func (o *output) run(cmd *exec.Cmd) error {
 	}()
 	err = cmd.Run()
 	_ = to.Close()
+	// Do not wait for the end of the pipe, which a daemon may keep open. Interrupt the goroutine, and then read once
+	// what is still buffered.
 	_ = from.SetReadDeadline(time.Now())
 	<-copied
 	if raw, err := from.SyscallConn(); err == nil { // the rest is in the pipe

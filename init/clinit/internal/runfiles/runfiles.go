@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // Package runfiles says where a daemon, its helpers and its agents find the spare files for their small records.
+// A spare file reserves room in advance, so that a record can be written even when /run is full (package spare).
 package runfiles
 
 import (

@@ -45,6 +45,7 @@ func (m *Members) CheckJoin(ctx context.Context, c *cluster.Cluster, network Net
 			others = append(others, n.Name)
 		}
 	}
+	// Ask the other daemons over the network, and watch the disks at the same time.
 	watchers.Go(func() { m.ask(ctx, network, self, others) })
 	for i, r := range c.Regions {
 		if r.Device == "" {
@@ -62,6 +63,7 @@ func (m *Members) CheckJoin(ctx context.Context, c *cluster.Cluster, network Net
 	return cmp.Or(ctx.Err(), cmp.Or(errs...), m.checkConnected(network.Connected()))
 }
 
+// unconnectedNodes returns the other nodes to which the kernel has no connection, or nil if that cannot be found out.
 func unconnectedNodes(c *cluster.Cluster) []cluster.Node {
 	connected, known := connectedNodes(c)
 	if !known {
@@ -76,6 +78,9 @@ func hasNumber(nodes []cluster.Node, number int) bool {
 }
 
 // watchRegion is CheckJoin for one region. threshold is this node's heartbeat threshold.
+//
+// It reads the region's blocks until no unconnected node writes heartbeats, for at most connectTime. If the time runs
+// out or a read fails, it returns what the last reading has shown.
 func watchRegion(
 	ctx context.Context,
 	threshold int,
@@ -88,6 +93,7 @@ func watchRegion(
 	began := time.Now()
 	for now := first; err == nil; now, err = read(ctx) {
 		nodes := unconnected()
+		// A node that has stopped its heartbeat cleanly leaves generation 0 in its block.
 		mayWrite := func(s volume.Slot) bool { return s.Generation != 0 && hasNumber(nodes, s.Number) }
 		if !slices.ContainsFunc(now.Slots, mayWrite) {
 			return nil
@@ -104,6 +110,8 @@ func watchRegion(
 }
 
 // findWriter returns an error for the first of some unconnected nodes that has written a heartbeat.
+// before and after are two readings of the region. If the node's block shows another heartbeat threshold than this
+// node's, the error names that as the cause.
 func findWriter(nodes []cluster.Node, threshold int, before, after []volume.Slot) error {
 	beating := volume.Beating(before, after)
 	for _, n := range nodes {

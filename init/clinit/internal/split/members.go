@@ -17,15 +17,15 @@ func (e *UnconnectedError) Error() string {
 	return "clinit runs on " + e.Node + ", which is not connected to this node: mount a common volume on both"
 }
 
-// answerLifetime is how long an answer counts. A node that waits asks again and again, and neither lost packets nor a
-// restart of the other daemon must let it in.
+// answerLifetime is how long an answer counts as proof that a daemon has joined. A node that waits to join asks
+// repeatedly. Neither a lost packet nor a restart of the other daemon must allow its join.
 const answerLifetime = 15 * time.Second
 
 // Members finds the daemons that have joined, also those with which this node shares no disk. The zero value is ready for
 // concurrent use.
 type Members struct {
-	mu       sync.Mutex // guards answered
-	answered map[string]time.Time
+	mu       sync.Mutex           // guards answered
+	answered map[string]time.Time // when each node last answered
 }
 
 // ask asks the other nodes whether they have joined. It takes at most half a second.

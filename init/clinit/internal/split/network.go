@@ -26,6 +26,7 @@ type Pings struct {
 // clusterMaxAge limits how often Pings reads configfs.
 const clusterMaxAge = 10 * time.Second
 
+// cluster returns a copy of the cached cluster. If the kernel's cluster cannot be read, the cache keeps the last one.
 func (p *Pings) cluster() *cluster.Cluster {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -62,6 +63,7 @@ func (p *Pings) Send(node string, message []byte) {
 func (*Pings) Receive(ctx context.Context, got func([]byte)) error { return ping.Receive(ctx, got) }
 
 // connectedNodes returns the nodes to which the kernel has a connection. It needs no debugfs.
+// known is false if the connections cannot be read.
 func connectedNodes(c *cluster.Cluster) (nodes []cluster.Node, known bool) {
 	nodes = slices.Clone(c.Nodes)
 	if links, err := stall.Silences(c); err == nil {

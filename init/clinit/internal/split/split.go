@@ -7,6 +7,10 @@
 // both can hold each lease. The kernel never merges them.
 //
 // [Members.CheckJoin] says when a join is unsafe. A [Detector] finds a split that has happened anyway.
+//
+// A presence is a lease, a cluster-wide lock, that each daemon holds while it is in the domain. A member is a daemon
+// that has joined. A node is connected if this node's kernel has a TCP connection to it, and missing if this node
+// finds no presence of it in its own domain.
 package split
 
 import (
@@ -31,12 +35,13 @@ type Presence struct {
 
 // Side describes the daemons that share a domain.
 type Side struct {
-	Nodes  int
+	Nodes  int    // the number of nodes with a daemon
 	Groups int    // the groups that they run
 	First  string // the name of their first node, in alphabetical order
 }
 
-// yieldsTo reports whether s is the side to reboot. Both sides get the same result.
+// yieldsTo reports whether s is the side to reboot. That is the side with fewer nodes, or else with fewer groups, or
+// else with the later first name. Both sides get the same result.
 func (s Side) yieldsTo(other Side) bool {
 	return cmp.Or(
 		cmp.Compare(s.Nodes, other.Nodes),
@@ -57,7 +62,7 @@ type Network interface {
 
 // Options configure a Detector.
 type Options struct {
-	Node    string
+	Node    string // the name of this node
 	Network Network
 	// Own returns the presence of this daemon. It must return false before the lease is released.
 	Own func() (p Presence, held bool)
@@ -79,8 +84,8 @@ type Detector struct {
 	timeout  time.Duration // for answers
 	attempts int           // how often a question is sent in that time
 	answers  chan message
-	separate map[string]Side // the nodes that are proven to be in another domain
-	provenAt map[string]time.Time
+	separate map[string]Side      // the nodes that are proven to be in another domain
+	provenAt map[string]time.Time // when each of them was last proven to be there
 }
 
 // New returns a Detector without evidence.
@@ -100,7 +105,7 @@ func New(o Options) *Detector {
 type message struct {
 	From   string
 	Nonce  string    // random, so that neither a late answer nor a machine outside the cluster's network counts
-	Answer *Presence `json:",omitempty"`
+	Answer *Presence `json:",omitempty"` // nil in a question
 }
 
 const messagePrefix = "clinit-presence "
@@ -162,6 +167,7 @@ func (d *Detector) ask(ctx context.Context, nodes []string) map[string]Presence 
 func (d *Detector) Check(ctx context.Context, missing []string) []string {
 	suspects := d.connectedAmong(missing)
 	alone := d.Alone != nil && d.Alone()
+	// Drop the evidence that has expired.
 	maps.DeleteFunc(d.separate, func(node string, _ Side) bool {
 		isRecent := alone && time.Since(d.provenAt[node]) < answerLifetime
 		return !isRecent && !slices.Contains(suspects, node)
@@ -169,6 +175,7 @@ func (d *Detector) Check(ctx context.Context, missing []string) []string {
 	if alone {
 		suspects = missing
 	}
+	// Ask, keep the nodes whose presence lease is free in this domain, and ask those again; see [Detector].
 	before := d.ask(ctx, suspects)
 	maps.DeleteFunc(before, func(_ string, p Presence) bool { return !d.IsFree(ctx, p.Name) })
 	for node, after := range d.ask(ctx, slices.Collect(maps.Keys(before))) {

@@ -16,6 +16,7 @@ import (
 // Containers warns of restart policies in cluster groups. After a crash, Docker starts such a
 // container at boot, while another node runs it on the same data.
 func Containers(table *cltab.Table) (findings conf.Findings) {
+	// Each of these policies makes Docker start a container by itself. It can be in a command or in a Compose file.
 	const policy = `["']?(?:always|unless-stopped|on-failure)`
 	var (
 		run         = regexp.MustCompile(`\bdocker\s.*\s--restart[= ]` + policy)

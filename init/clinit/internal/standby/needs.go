@@ -19,6 +19,7 @@ func Needs(table *cltab.Table) map[string]watch.Needs {
 			prefix, link := l.Address()
 			switch nfs := startsPackage().FindStringSubmatch(l.Command); {
 			case l.Mode == cltab.Off:
+				// A disabled line needs nothing.
 			case l.Tag == cltab.VolumesTag:
 				n.AllVolumes = true
 			case l.MountPoint() != "" && !mountsFileSystem(table, name, true):

@@ -78,6 +78,7 @@ func mayBeMountedLater(table *cltab.Table, group, path string) bool {
 // mountsFileSystem reports whether a group mounts a file system, or follows a group that does. A standby lacks those files.
 // With early, only mounts count that precede the group's tests.
 func mountsFileSystem(table *cltab.Table, group string, early bool) bool {
+	// Collect the group and all groups on which it depends, directly or not, by the settings "with" and "after".
 	groups := []string{group}
 	for i := 0; i < len(groups); i++ {
 		for _, next := range append([]string{table.Policy(groups[i]).With}, table.After(groups[i])...) {
@@ -131,6 +132,7 @@ func Networks(node string, table *cltab.Table) (findings conf.Findings) {
 	return findings
 }
 
+// missing returns the warning that this machine lacks what a line needs.
 func missing(l cltab.Line, what, fix string) conf.Finding {
 	return cluster.Violation{
 		Severity: cluster.SeverityWarning,

@@ -2,6 +2,10 @@
 
 // Package standby checks whether this node could run the cluster groups. Its checks start no service and change
 // nothing. They can block on a volume, so [Watcher] runs them in a child process.
+//
+// A standby is a node that could take a group over from its current node. An obstacle is the reason why a node could
+// not, such as a missing volume or program. The table is the file cltab(5), in which each group has lines with
+// commands, and a level selects the lines that run.
 package standby
 
 import (
@@ -55,9 +59,9 @@ type Watcher struct {
 
 // Watch checks when it is asked to, when a volume is mounted or unmounted, and every few minutes, until ctx ends.
 func (w Watcher) Watch(ctx context.Context) {
-	var due time.Time
+	var due time.Time // of the next check; zero: at once
 	var mounted []string
-	var child *exec.Cmd
+	var child *exec.Cmd // the child of the last check, if that check has failed
 	for {
 		select {
 		case <-ctx.Done():
@@ -109,12 +113,14 @@ func (w Watcher) command(r Request) *exec.Cmd {
 	return cmd
 }
 
+// ask runs the child, and waits at most checkTimeout for its result.
 func ask(ctx context.Context, cmd *exec.Cmd) (Result, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, checkTimeout, fmt.Errorf("no result within %v", checkTimeout))
 	defer cancel()
 	return reexec.Ask[Result](ctx, cmd, nil)
 }
 
+// mountedVolumes returns a text for each OCFS2 mount. The texts serve only to detect a change.
 func mountedVolumes() (volumes []string) {
 	mounts, _ := procfs.New("/").Here("ocfs2") // the checks would fail too
 	for _, m := range mounts {

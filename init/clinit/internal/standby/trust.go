@@ -23,7 +23,7 @@ func Untrusted(node string, table *cltab.Table) (findings conf.Findings) {
 		place string
 		line  int
 	}
-	seen := make(map[use]bool) // several lines can come from one in the file
+	seen := make(map[use]bool) // one line of the file can generate several lines, which get one warning
 	report := func(pos conf.Pos, kind string, v *trust.Violation) {
 		if v == nil || seen[use{v.Place, pos.Line}] {
 			return
@@ -45,12 +45,14 @@ func Untrusted(node string, table *cltab.Table) (findings conf.Findings) {
 	for _, l := range table.Lines {
 		switch {
 		case l.Mode == cltab.Off || l.Unit() != "" || !table.Policy(l.Group).Allows(node):
+			// The line does not run here, or systemd runs it.
 		case l.Agent() != "":
 			check(l.Pos, "agent", ocf.Path(l.Agent()))
 			check(l.Pos, "agent", filepath.Join(ocf.Root(), "lib/heartbeat/ocf-shellfuncs"))
 		case l.GuestAction() != "":
 			check(l.Pos, "definition of a guest", l.Guest.File)
 		case l.Own() == nil:
+			// The line is a shell command.
 			for _, path := range trust.Files(l.Command) {
 				check(l.Pos, kindProgram, path)
 			}
@@ -71,6 +73,7 @@ func Untrusted(node string, table *cltab.Table) (findings conf.Findings) {
 	return findings
 }
 
+// The kinds of file that get special treatment. The texts appear in the warnings.
 const (
 	kindProgram = "program"
 	kindOutput  = "place for a file"
@@ -91,9 +94,9 @@ func packageViolations(l cltab.Line) (all []*trust.Violation) {
 	return all
 }
 
-// violation checks whether other users can change a file. Root does not execute its own output, so a log may belong
-// to the logger. But the directory of such a file must be safe, because root recreates the file, and creates others
-// beside it.
+// violation returns how other users can change a file, or nil if they cannot. A file of kindOutput, such as a log, may
+// belong to another user, because root does not execute it. But its directory must be safe, because root recreates the
+// file, and creates others beside it.
 func violation(kind, path string) *trust.Violation {
 	v, _ := errors.AsType[*trust.Violation](trust.Check(path))
 	if kind != kindOutput || v != nil && !v.Mode.IsRegular() {

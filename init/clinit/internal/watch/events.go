@@ -48,6 +48,7 @@ func forwardEvents(ctx context.Context, volumes, links trigger, removed func(net
 		defer unix.Close(files)
 		_, _ = unix.InotifyAddWatch(files, filepath.Dir(fstab.Path), unix.IN_CLOSE_WRITE|unix.IN_MOVED_TO)
 	}
+	// poll(2) cannot wait for a context. So the end of ctx closes a pipe, which wakes it.
 	canceled, cancel, err := os.Pipe()
 	if err != nil {
 		return err

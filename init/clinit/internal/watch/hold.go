@@ -17,7 +17,7 @@ type Holder struct{ holds map[Mount]hold }
 
 // hold is a goroutine that has a mount open. Its open(2) can block on a volume above the mount point. Its close(2)
 // can block after umount -l, because the last user completes the unmount.
-type hold struct{ release, ended chan struct{} }
+type hold struct{ release, ended chan struct{} } // closing release ends the hold; ended is closed when run returns
 
 // releaseTimeout is how long Set waits for descriptors to close. An umount right after a group's stop must succeed.
 const releaseTimeout = 250 * time.Millisecond
@@ -48,6 +48,7 @@ func (h *Holder) Set(mounts []Mount) {
 	}
 }
 
+// failed reports whether the goroutine has ended before its release, and so does not hold the mount.
 func (h hold) failed() bool {
 	select {
 	case <-h.ended:
@@ -57,6 +58,8 @@ func (h hold) failed() bool {
 	}
 }
 
+// run keeps the mount open until the release. It returns at once if the path cannot be opened, or leads to another
+// mount by now.
 func (h hold) run(m Mount) {
 	defer close(h.ended)
 	fd, err := unix.Open(m.Path, unix.O_PATH|unix.O_CLOEXEC, 0) // O_PATH takes no lock of the cluster
