@@ -84,8 +84,13 @@ func readRegion(ctx context.Context, c *ClusterStatus, r *RegionStatus, reader f
 			return slices.ContainsFunc(c.Nodes, func(n NodeStatus) bool { return n.Number == number })
 		})
 	}
-	// Report the writers with another sector size. This problem replaces an earlier one.
-	for _, other := range seen.OtherSectors {
+	addOtherSectors(c, r, seen.OtherSectors)
+}
+
+// addOtherSectors adds to a region the nodes that write heartbeats with another sector size. That problem replaces an
+// earlier one.
+func addOtherSectors(c *ClusterStatus, r *RegionStatus, others []beat.Intruder) {
+	for _, other := range others {
 		if slices.Contains(r.Beating, other.Number) {
 			continue // the node has crashed, and has returned with the right sector size
 		}

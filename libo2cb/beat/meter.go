@@ -64,8 +64,13 @@ func (m *meter) read(ctx context.Context) error {
 	}
 	first := m.region.Ended.IsZero()
 	m.region.Observe(m.node, r.Slots, r.At, r.At)
+	own := m.region.Blocks[m.node]
+	if own.Generation == 0 {
+		return nil // the block shows no running heartbeat
+	}
 	// A block that looks old at the first reading may only show that the clock has stepped.
-	if own := m.region.Blocks[m.node]; own.Generation != 0 && (!first || r.At.Sub(writtenAt(own)) <= liveness.QuietTime) {
+	doubtful := first && r.At.Sub(writtenAt(own)) > liveness.QuietTime
+	if !doubtful {
 		m.wrote = writtenAt(own)
 	}
 	return nil

@@ -181,7 +181,8 @@ func (r *sharedRegion) Read(ctx context.Context) (Reading, error) {
 func (r *sharedRegion) Close() {
 	r.reader.mu.Lock()
 	defer r.reader.mu.Unlock()
-	if delete(r.child.regions, r.request.ID); len(r.child.regions) == 0 {
+	delete(r.child.regions, r.request.ID)
+	if len(r.child.regions) == 0 {
 		r.reader.kill(r.child)
 	}
 }

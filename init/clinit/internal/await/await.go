@@ -206,10 +206,12 @@ func (w *Wait) atLevel(g engine.Group) *Result {
 	obstacle := w.p.Obstacle(g)
 	// The cluster group has not settled at the level. Decide whether it still can. A case without a result continues
 	// the wait.
-	switch {
-	case slices.Contains(w.p.View().Hung, placed.Holder):
+	if slices.Contains(w.p.View().Hung, placed.Holder) {
 		return w.refuseHung(placed.Holder)
-	case !w.persists(fmt.Sprint(placed.Holder, level, state, placed.HolderUnknown, obstacle)) || placed.HolderUnknown:
+	}
+	unchanged := w.persists(fmt.Sprint(placed.Holder, level, state, placed.HolderUnknown, obstacle))
+	switch {
+	case !unchanged || placed.HolderUnknown:
 		// The state has changed recently, or the holder is not known.
 	case placed.Holder == "" && !w.p.Serves(g.Name, w.Level) && g.Stray == "":
 		// The group offers no service at this level, so it needs no owner.

@@ -110,14 +110,20 @@ func (e *Engine) endSurvey(all []Resource, found []Presence) {
 	strays := make(map[string][]Resource)
 	for i, r := range all {
 		g := e.group(r.ID.Group)
-		switch {
-		case g == nil || s.acted[g.Name]:
-			// The group has gone or has acted during the survey, so the answer may be stale.
-		case found[i] == Unknown && slices.Contains(s.strays[g.Name], r), found[i] == Present && r.ID.Number == 0:
-			// A known stray could not be checked, or a misplaced resource, which has the run ID 0, is present.
+		if g == nil || s.acted[g.Name] {
+			continue // the group has gone or has acted during the survey, so the answer may be stale
+		}
+		uncheckedStray := found[i] == Unknown && slices.Contains(s.strays[g.Name], r)
+		presentStray := found[i] == Present && r.ID.Number == 0 // only a misplaced resource has the run ID 0
+		if uncheckedStray || presentStray {
 			strays[g.Name] = append(strays[g.Name], r)
-		case found[i] != Unknown && g.Found(r.ID.Number, found[i] == Present):
-			// Found has recorded that the resource of a run has vanished or returned.
+			continue
+		}
+		if found[i] == Unknown {
+			continue
+		}
+		changed := g.Found(r.ID.Number, found[i] == Present)
+		if changed {
 			e.Changed()
 			if g.Missing() != "" {
 				e.Log.Warnf("group %s does not work: %s", g.Name, g.Missing())

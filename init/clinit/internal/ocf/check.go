@@ -202,10 +202,10 @@ func (c *checker) checkParameter(p parameter) []string {
 		return nil
 	}
 	fix, near := "remove it; see "+c.manual(), textfile.Nearest(p.name, names)
+	option := strings.ReplaceAll(p.name, "_", "-")
 	if near != "" {
 		fix = "did you mean " + near + "?"
-	} else if option := strings.ReplaceAll(p.name, "_",
-		"-"); slices.Contains([]string{"interval", "timeout", "start-timeout", "stop-timeout"}, option) {
+	} else if slices.Contains([]string{"interval", "timeout", "start-timeout", "stop-timeout"}, option) {
 		fix = "write it as the option --" + option
 	}
 	c.report(cluster.SeverityError, "the unknown parameter "+textfile.Quote(p.name),
