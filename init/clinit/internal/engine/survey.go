@@ -17,18 +17,19 @@ import (
 // surveyInterval is the time between two periodic surveys.
 const surveyInterval = 10 * time.Second
 
-// stragglerTime is how long a process may outlive its wait line without being taken for a daemon.
+// stragglerTime is how long a process may outlive the line of mode wait that started it. After that time it counts as
+// a daemon in the background.
 const stragglerTime = 300 * time.Millisecond
 
 // survey is the state of the surveys. At most one runs at a time.
 type survey struct {
-	next              time.Time
-	recheck           time.Time // a survey is due then, even if another one begins earlier
-	busy              bool
+	next              time.Time             // when the next survey is due
+	recheck           time.Time             // a survey is due then, even if another one begins earlier
+	busy              bool                  // a survey is waiting for the Machine
 	started, finished uint64                // the numbers of the last survey that has started, and of the last that has finished
 	acted             map[string]bool       // groups that have acted since the last survey started, so that its results may be stale
 	strays            map[string][]Resource // by group: the resources that are present and must not be
-	evicting          map[string]bool
+	evicting          map[string]bool       // the groups whose strays are being removed
 }
 
 // Survey schedules a survey at once. It returns its number, for Surveyed.
@@ -40,6 +41,7 @@ func (e *Engine) Survey() uint64 {
 // Surveyed reports whether a survey has ended.
 func (e *Engine) Surveyed(number uint64) bool { return e.survey.finished >= number }
 
+// scheduleSurvey moves the next survey forward to when, unless it is due earlier.
 func (e *Engine) scheduleSurvey(when time.Time) {
 	if when.Before(e.survey.next) {
 		e.survey.next = when
@@ -101,17 +103,27 @@ func (e *Engine) usedByOther(r Resource) bool {
 	return false
 }
 
+// endSurvey applies the result of a survey. found has one answer for each resource in all.
 func (e *Engine) endSurvey(all []Resource, found []Presence) {
 	s := &e.survey
 	s.busy, s.finished = false, s.started
 	strays := make(map[string][]Resource)
 	for i, r := range all {
 		g := e.group(r.ID.Group)
-		switch {
-		case g == nil || s.acted[g.Name]:
-		case found[i] == Unknown && slices.Contains(s.strays[g.Name], r), found[i] == Present && r.ID.Number == 0:
+		if g == nil || s.acted[g.Name] {
+			continue // the group has gone or has acted during the survey, so the answer may be stale
+		}
+		uncheckedStray := found[i] == Unknown && slices.Contains(s.strays[g.Name], r)
+		presentStray := found[i] == Present && r.ID.Number == 0 // only a misplaced resource has the run ID 0
+		if uncheckedStray || presentStray {
 			strays[g.Name] = append(strays[g.Name], r)
-		case found[i] != Unknown && g.Found(r.ID.Number, found[i] == Present):
+			continue
+		}
+		if found[i] == Unknown {
+			continue
+		}
+		changed := g.Found(r.ID.Number, found[i] == Present)
+		if changed {
 			e.Changed()
 			if g.Missing() != "" {
 				e.Log.Warnf("group %s does not work: %s", g.Name, g.Missing())
@@ -119,6 +131,7 @@ func (e *Engine) endSurvey(all []Resource, found []Presence) {
 		}
 	}
 	for _, g := range e.groups {
+		// A group with stale answers keeps the strays of the previous survey.
 		if s.acted[g.Name] {
 			strays[g.Name] = s.strays[g.Name]
 		} else if !slices.Equal(strays[g.Name], s.strays[g.Name]) {
