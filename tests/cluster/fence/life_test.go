@@ -88,11 +88,12 @@ func (s *site) switchOnNodeByNode() {
 	s.step("switch on")
 	s.awaitReport(s.a, plainDisk, "off keys= ")
 	s.expectKeys(s.a, plainDisk, "open []")
-	s.run(s.a, switchOn)
+	s.switchOnByGuide(s.a)
 	s.awaitReport(s.a, plainDisk, "waiting keys=node0 missing=node1")
 	s.expect(s.a, 1, "o2cb_ctl fence --reserve "+plainDisk, "node node1 uses a volume on sda and has no key")
 	s.expectKeys(s.b, plainDisk, "open [0]")
-	s.run(s.b, "echo 0 > /proc/sys/kernel/panic; "+switchOn)
+	s.run(s.b, "echo 0 > /proc/sys/kernel/panic")
+	s.switchOnByGuide(s.b)
 	for _, n := range s.both {
 		s.awaitReport(n, plainDisk, protectedForBoth)
 	}

@@ -72,7 +72,7 @@ cd /root
 // TestPages types the pages into nodes without a cluster. A page that continues another one is
 // typed after it, into the same nodes.
 func TestPages(t *testing.T) {
-	t.Run("guide, migrate", func(t *testing.T) { typePages(t, 2, "docs/guide.md", "docs/migrate.md", "docs/troubleshooting.md") })
+	t.Run("guide, migrate", func(t *testing.T) { typePages(t, 2, setupWithInit, "docs/migrate.md", "docs/troubleshooting.md") })
 	t.Run("guide, operate", func(t *testing.T) { typePages(t, 3, "docs/guide.md", "docs/operate.md") })
 }
 
@@ -80,6 +80,9 @@ func TestPages(t *testing.T) {
 // replaces the names and addresses of the page by those of the lab.
 func typePages(t *testing.T, nodes int, pages ...string) {
 	c := lab.Start(t, lab.Nodes(nodes), lab.Disk("data", "192M"), lab.Disk("larger", "256M"), lab.BootLimit(patience), lab.RunLimit(patience))
+	if slices.Contains(pages, setupWithInit) {
+		allowLogin(c)
+	}
 	for _, n := range c.Nodes() {
 		prepareApt(t, n)
 	}
@@ -124,6 +127,9 @@ func checkReplaced(t *testing.T, c *lab.Cluster) {
 // blocks returns the blocks of a page of the repository.
 func blocks(t *testing.T, page string) []Block {
 	t.Helper()
+	if strings.HasPrefix(page, SetupPage) {
+		return setupBlocks(t, page)
+	}
 	text, err := os.ReadFile(repo.Path(page))
 	if err != nil {
 		t.Fatal(err)
@@ -166,6 +172,9 @@ func run(t *testing.T, page string, b Block, script string, groups [][]*lab.Node
 				t.Fatalf("%s:%d, %s: status %d\n%s\n%s%s", page, b.Line, group[i].Name(), r.Status, b.Text, r.Stdout, r.Stderr)
 			}
 			t.Logf("%s:%d, %s:\n%s%s", page, b.Line, group[i].Name(), r.Stdout, r.Stderr)
+			if strings.HasPrefix(page, SetupPage) {
+				checkSetup(t, group[i], b, r.Stdout)
+			}
 			if page == "docs/operate.md" && b.Text == "o2cb_ctl status\n" {
 				// status waits less than a second for the other nodes, and shows "?" on a busy host.
 				for try := 0; try < 20 && strings.Contains(r.Stdout, " ? "); try++ {

@@ -15,7 +15,7 @@ import (
 	"github.com/o2cb-go/o2cb/tests/harness/rig"
 )
 
-// TestGuide types docs/install.md, docs/guide.md up to the mounted volume, and docs/security.md on a clean
+// TestGuide types docs/install.md, docs/guide.md without ssh, and docs/security.md on a clean
 // system. After a reboot the volume is mounted again, and an ordinary user gets a lock.
 func TestGuide(t *testing.T) {
 	rig.Soak(t)
@@ -48,9 +48,13 @@ func typeGuide(t *testing.T, root string) {
 			typed("docs/install.md", b)
 		}
 	}
-	for _, b := range chapters(t, "docs/guide.md", "## 6.") {
-		if b.Where != "on beta" {
-			typed("docs/guide.md", b)
+	setup, err := guide.ReadSetup()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, b := range setup.StepsWithoutSSH() {
+		if b.Where != "on beta" && !strings.Contains(b.Text, "o2cb_ctl doctor") { // both need the second node
+			typed(guide.SetupPage, b)
 		}
 	}
 	mounted := func(when string) {
