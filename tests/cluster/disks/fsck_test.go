@@ -10,7 +10,7 @@ import (
 	"github.com/o2cb-go/o2cb/tests/harness/rig"
 )
 
-// TestFsckReport shows that the tests' check of a volume finds damage, and what docs/troubleshooting.md says of fsck.ocfs2.
+// TestFsckReport shows that the tests' check of a volume finds damage, and what docs/reboot.md says of fsck.ocfs2.
 func TestFsckReport(t *testing.T) {
 	t.Parallel()
 	c := lab.Start(t, lab.Nodes(1), lab.Disk("data", "64M"))
@@ -30,7 +30,7 @@ func TestFsckReport(t *testing.T) {
 		root=$(debugfs.ocfs2 -R stats ` + disk + ` | sed -n 's/.*Root Blknum: \([0-9]*\).*/\1/p')
 		printf '\011' | dd of=` + disk + ` bs=1 seek=$((root * 1024 + 42)) conv=fsync`)
 	if r := n.Run("fsck.ocfs2", "-fn", disk); r.Status != 0 {
-		t.Errorf("fsck.ocfs2 now exits with %d for a damaged volume; update docs/troubleshooting.md", r.Status)
+		t.Errorf("fsck.ocfs2 now exits with %d for a damaged volume; update docs/reboot.md", r.Status)
 	}
 	if problems := rig.Damage(n, disk); !strings.Contains(problems, "[INODE_COUNT]") {
 		t.Errorf("the wrong link count is not reported: %q", problems)

@@ -127,6 +127,9 @@ func TestResets(t *testing.T) {
 					}
 					t.Log(a.Summary)
 				}
+				if !m.store && k.name == "split of two" {
+					c.typeRebootPage()
+				}
 				since("over")
 			})
 		}

@@ -66,7 +66,7 @@ func TestPostgreSQLGuide(t *testing.T) {
 			t.Errorf("after the power cut the server says %q", got)
 		}
 		if r := beta.Shell(searchLog(t)); !strings.Contains(r.Stdout, "o2net") {
-			t.Errorf("after the power cut, the command of docs/troubleshooting.md prints %q, %q", r.Stdout, r.Stderr)
+			t.Errorf("after the power cut, the command of docs/reboot.md prints %q, %q", r.Stdout, r.Stderr)
 		}
 
 		booted.Boot(t, alpha, "systemd")
@@ -82,16 +82,16 @@ func wantNoServerAtBoot(t *testing.T, nodes ...*lab.Node) {
 	booted.Together(t, nodes, "systemctl daemon-reload && systemctl restart postgresql && systemctl start multi-user.target && ! pgrep -ax postgres")
 }
 
-// searchLog returns the command of docs/troubleshooting.md that searches the log, for the last hour.
+// searchLog returns the command of docs/reboot.md that searches the log, for the last hour.
 func searchLog(t *testing.T) string {
 	t.Helper()
-	page, err := os.ReadFile(repo.Path("docs/troubleshooting.md"))
+	page, err := os.ReadFile(repo.Path("docs/reboot.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, after, found := strings.Cut(string(page), "\n    journalctl ")
 	if !found {
-		t.Fatal("docs/troubleshooting.md has no command that searches the log")
+		t.Fatal("docs/reboot.md has no command that searches the log")
 	}
 	command, _, _ := strings.Cut(after, "\n")
 	return "journalctl " + strings.NewReplacer("04:00", "-1 hour", "04:05", "now").Replace(command)
