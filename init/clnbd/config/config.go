@@ -8,6 +8,9 @@
 //
 // Parse reports all errors at once, each with its position and a fix. See clnbd.conf(5) for the
 // grammar.
+//
+// ENBD is an older network block device, whose configuration had lines of the same form. The parser recognizes its
+// options, and those of nbd-client and nbd-server, so that it can say what to write instead.
 package config
 
 import (

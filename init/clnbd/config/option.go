@@ -15,7 +15,10 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
-// option describes an option of a line.
+// This file has the options of client and server lines. Its tables also list the options of ENBD, nbd-client and
+// nbd-server, so that a line copied from one of those programs gets exact advice.
+
+// option describes an option of a line. Exactly one of the fields client, server, ignored and refused is set.
 type option struct {
 	short          string // "-t"
 	long           string // "--timeout"; may be empty
@@ -23,20 +26,23 @@ type option struct {
 	hasValue       bool   // a value follows
 	optionalNumber bool   // the value is a number and may be missing: programs differ in that
 
+	// These check the option's value, and store it in the line.
 	client func(*parser, *Client, word)
 	server func(*parser, *Server, word)
 
 	// Options of other programs that have no meaning here.
 	origin  string // the program that has the option; "" for ENBD
-	ignored string // why it is not needed
-	refused string // what to do instead
+	ignored string // why it is not needed; the option causes a warning
+	refused string // what to do instead; the option is an error
 }
 
 // earlyAcknowledgement is the advice for ENBD's option -a.
 const earlyAcknowledgement = "remove it: a crash would lose the writes that have not reached the server yet"
 
+// wantsTLS is the advice for the TLS options of other programs.
 const wantsTLS = "remove all options for TLS and write --tls /etc/clnbd.key once; make that file with clnbd key /etc/clnbd.key, and copy it to all machines"
 
+// joinDisks is the advice for options that serve several files as one disk.
 const joinDisks = "combine the disks with LVM or mdadm, name the combined device, and remove the option"
 
 var clientOptions = []option{
@@ -173,13 +179,15 @@ var serverOptions = []option{
 	{long: "--multi-file", aliases: "multifile m", origin: nbdServer, refused: joinDisks},
 }
 
-// options reads the options of a line.
+// options reads the options of a line. It calls apply for each one that clnbd implements, with its value, and
+// records a finding for each other one.
 func (p *parser) options(words []word, known []option, apply func(option, word)) {
 	seen := make(map[string]bool)
 	for i := 0; i < len(words); i++ {
 		w := normalizeDashes(words[i])
 		o, value, attached := findOption(known, w)
 		numberFollows := i+1 < len(words) && onlyDigits(words[i+1].text)
+		// First find the option's value, which is attached to its name or is the next word.
 		switch {
 		case o == nil:
 			p.unknownOption(w, known)
@@ -199,6 +207,7 @@ func (p *parser) options(words []word, known []option, apply func(option, word))
 			}
 			value = words[i]
 		}
+		// Then apply the option, or say why it is not applied.
 		switch {
 		case o.ignored != "":
 			p.warnAt(w, CodeIgnored, "clnbd ignores the option "+o.nameAsWritten(w)+" of "+o.program()+", because "+o.ignored,
@@ -249,6 +258,7 @@ func (o *option) hasName(name string) bool {
 func findOption(known []option, w word) (o *option, value word, attached bool) {
 	name, text, split := strings.Cut(w.text, "=")
 	bare := strings.TrimPrefix(strings.TrimPrefix(name, "-"), "-")
+	// Whole names come first, so that -timeout is not read as -t with the value "imeout".
 	for i := range known {
 		switch o := &known[i]; {
 		case w.text == o.short && o.short != "":
@@ -273,6 +283,8 @@ func (p *parser) unknownOption(w word, known []option) {
 			"only options here", "remove it, or put a path with spaces between quotes")
 		return
 	}
+	// names are clnbd's own options, which the message lists. candidates are all long names, for finding a
+	// misspelling.
 	var names, candidates []string
 	for _, o := range known {
 		if o.long != "" && o.origin == "" {

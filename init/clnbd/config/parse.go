@@ -60,6 +60,8 @@ func Parse(name, text string) (*File, conf.Findings) {
 	return p.file, p.Sorted()
 }
 
+// parser reads one file. Its methods do not return errors. They record a finding and return a zero value, so that
+// one pass reports all problems. A line with an error is left out of the result.
 type parser struct {
 	conf.Lines
 	file      *File
@@ -72,7 +74,8 @@ type word struct {
 	column int // in bytes from 1
 }
 
-// errorAt records an error at a word, and warnAt a warning.
+// errorAt records an error at a word, and warnAt a warning. found says what is wrong, expected what belongs there,
+// and fix what to do.
 func (p *parser) errorAt(at word, code cluster.Code, found, expected, fix string) {
 	p.Note(max(at.column, 1), cluster.SeverityError, code, found, expected, fix)
 }
@@ -112,14 +115,15 @@ func (p *parser) line(text string) {
 	}
 }
 
-// split splits a line into words, and drops its comment. A word with spaces must be quoted.
+// split splits a line into words, and drops its comment. A word with spaces must be quoted. After an invalid
+// character or an unterminated quote, split records an error and returns false.
 func (p *parser) split(line string) ([]word, bool) {
 	if at := strings.IndexFunc(line, isInvalid); at >= 0 && !hasComment(line[:at]) {
 		p.errorAt(word{column: at + 1}, CodeByte, fmt.Sprintf("the line contains the invalid character %q", []rune(line[at:])[0]),
 			"plain text in UTF-8", "write the line again")
 		return nil, false
 	}
-	line = textfile.StraightQuotes(line) // at most as long
+	line = textfile.StraightQuotes(line) // typographic quotes become plain ones; the line does not grow
 	var words []word
 	for at := 0; at < len(line); {
 		if size := spaceLength(line[at:]); size > 0 {
@@ -191,7 +195,7 @@ func spaceLength(text string) int {
 	return 0
 }
 
-// checkUnique reports a key that an earlier line has used.
+// checkUnique records an error if an earlier line has used the same key. what is the kind of key, such as "device".
 func (p *parser) checkUnique(at word, what, key string) {
 	if line, twice := p.firstLine[what+" "+key]; twice {
 		p.errorAt(at, CodeDuplicate, fmt.Sprintf("the %s %s is already used in line %d", what, key, line),
@@ -345,7 +349,7 @@ func isHost(text string) bool {
 	if len(text) == 0 || len(text) > 253 {
 		return false
 	}
-	numeric := true
+	numeric := true // whether the last label has only digits
 	for label := range strings.SplitSeq(strings.TrimSuffix(text, "."), ".") {
 		if !labelPattern().MatchString(label) {
 			return false

@@ -45,6 +45,7 @@ const (
 	attributeDeadTimeout = 8
 	attributeBackend     = 10
 
+	// The nested attributes within attributeSockets: NBD_SOCK_ITEM and NBD_SOCK_FD.
 	socketItem = 1
 	socketFD   = 1
 )
@@ -134,6 +135,7 @@ func (d *Driver) Disconnect(index int) error {
 	return d.execute("detach", index, commandDisconnect, func(*netlink.AttributeEncoder) {})
 }
 
+// encodeSocket adds the list of a disk's sockets, with one entry.
 func encodeSocket(a *netlink.AttributeEncoder, socket int) {
 	a.Nested(attributeSockets, func(list *netlink.AttributeEncoder) error {
 		list.Nested(socketItem, func(item *netlink.AttributeEncoder) error {
@@ -144,7 +146,8 @@ func encodeSocket(a *netlink.AttributeEncoder, socket int) {
 	})
 }
 
-// execute sends a command and waits for its result.
+// execute sends a command for the device with an index, and waits for its result. fill adds the command's other
+// attributes, and what names the operation in an error.
 func (d *Driver) execute(what string, index int, command uint8, fill func(*netlink.AttributeEncoder)) error {
 	a := netlink.NewAttributeEncoder()
 	a.Uint32(attributeIndex, uint32(index))
@@ -232,6 +235,7 @@ func (d *Driver) Dead() (int, error) {
 // connection would block.
 func Backend(root string, index int) (backend string, attached bool, err error) {
 	dir := sysfsDir(root, index)
+	// The file pid exists only while a disk is attached.
 	if _, err := os.Stat(filepath.Join(dir, "pid")); err != nil {
 		if errors.Is(err, fs.ErrNotExist) {
 			return "", false, nil
@@ -275,7 +279,7 @@ func Largest(root string, index int) (int, error) {
 	if err != nil {
 		return 0, fmt.Errorf("the largest request of nbd%d: %w", index, err)
 	}
-	return n << 10, nil
+	return n << 10, nil // the file counts KiB
 }
 
 // Limit makes the kernel split requests that are larger than bytes. The driver does not know the

@@ -5,6 +5,9 @@
 // protocol is specified in proto.md of the nbd project.
 //
 // This package exists for clnbd itself. Other programs should use package clnbd.
+//
+// An "export" is the protocol's word for a disk that a server offers. In the handshake, the client sends "options",
+// and the server answers each with one or more replies. The transmission of reads and writes follows.
 package export
 
 import (
@@ -112,7 +115,7 @@ func NegotiateTLS(conn io.ReadWriter, name string, encrypt func() error) (Export
 type negotiation struct {
 	conn      io.ReadWriter
 	pads      bool   // the server pads its reply to optExportName with zeroes
-	lastReply uint32 // the type of the last reply
+	lastReply uint32 // the type of the last reply; it tells the callers of readReply which error the server has sent
 
 	awaitingTLSResult bool // no reply has arrived since the TLS handshake, so the server may still reject the certificate
 }
@@ -236,6 +239,7 @@ func (n *negotiation) list() ([]string, error) {
 		if err != nil || kind == repAck {
 			return names, err
 		}
+		// A repServer has the length of a name in four bytes, and then the name.
 		if kind != repServer || len(data) < 4 || binary.BigEndian.Uint32(data) > uint32(len(data)-4) {
 			return nil, &Refused{"invalid NBD reply in the list of disks", ""}
 		}
@@ -268,14 +272,17 @@ func (n *negotiation) choose(name string) (Export, error) {
 		case kind != repInfo || len(data) < 2:
 			return e, &Refused{"invalid NBD reply about a disk", ""}
 		}
+		// A repInfo begins with two bytes for its type. Unknown types and short data are ignored.
 		switch info := data[2:]; binary.BigEndian.Uint16(data) {
 		case infoExport:
+			// The size (8 bytes) and the flags (2 bytes).
 			if len(info) >= 10 {
 				e.Size = binary.BigEndian.Uint64(info)
 				e.Flags = Flags(binary.BigEndian.Uint16(info[8:]))
 				hasSize = true
 			}
 		case infoBlockSize:
+			// The minimum, preferred and maximum size of a request, 4 bytes each.
 			if len(info) >= 4 {
 				e.MinBlock = binary.BigEndian.Uint32(info)
 			}
@@ -325,6 +332,7 @@ func (e Export) check(pageSize int) error {
 	case e.Size == 0 || e.Size%512 != 0 || e.Size > 1<<62:
 		return &Refused{fmt.Sprintf("the server's disk has %d bytes", e.Size), "change its size to a multiple of 512 bytes"}
 	case e.MinBlock == 0 || e.MinBlock&(e.MinBlock-1) != 0 || e.MinBlock > Page:
+		// The block size must be a power of two, up to Page.
 		return &Refused{fmt.Sprintf("the server requires blocks of %d bytes, but the kernel supports only 512 to %d",
 			e.MinBlock, Page), ""}
 	case e.MaxBlock != 0 && e.MaxBlock < minRequestLimit:
@@ -369,6 +377,7 @@ func (h *Handshake) Option(option uint32, data []byte) (reply []byte, ok bool, e
 		kind, data, err := n.readReply(option)
 		switch {
 		case n.lastReply&repError != 0 && n.lastReply != errTLS:
+			// A demand for TLS is not a rejection of this option. The next case returns it as an error.
 			return nil, false, nil
 		case err != nil:
 			return nil, false, err
@@ -388,6 +397,7 @@ func (h *Handshake) Choose(name string) (Export, error) {
 	if name != "" || !errors.As(err, new(*Refused)) || n.lastReply != errUnknown {
 		return e, err
 	}
+	// The server has no disk with the empty name. If it has exactly one disk, choose that.
 	names, err := n.list()
 	if err != nil {
 		return Export{}, err
@@ -410,7 +420,7 @@ const (
 type Disk struct {
 	conn   io.ReadWriter
 	export Export
-	handle uint64
+	handle uint64 // the number of the last request, which its reply must repeat
 }
 
 // NewDisk returns a Disk for a connection on which Negotiate has succeeded.
@@ -437,6 +447,7 @@ func (d *Disk) ReadAt(p []byte, at int64) (int, error) {
 	return copy(p, data[at-from:]), nil
 }
 
+// read sends one read request, and waits for its reply. The range must consist of whole blocks.
 func (d *Disk) read(at int64, length int) ([]byte, error) {
 	d.handle++
 	request := make([]byte, 0, 28)

@@ -34,10 +34,11 @@ func (i Identity) String() string {
 // Is reports whether a text is a UUID in a form that one of the known formats uses.
 func Is(text string) bool {
 	digits := normalize(text)
-	if len(digits) != 32 && len(digits) != 16 && len(digits) != 8 {
+	if len(digits) != 32 && len(digits) != 16 && len(digits) != 8 { // most formats; NTFS; FAT and DOS partition tables
 		return false
 	}
 	_, err := hex.DecodeString(digits)
+	// The ID of an LVM volume has 32 letters and digits, and six hyphens.
 	isLVM := len(digits) == 32 && len(text) == 38 && alphanumeric(digits)
 	return err == nil || isLVM
 }
@@ -67,6 +68,7 @@ type format struct {
 
 // formats are those of libblkid's superblocks directory that are found on shared disks.
 // A partition table comes last: if another format matches too, that one has replaced it.
+// Each entry has the kind, the magics with their offsets, and the offset and length of the UUID.
 var formats = []format{
 	ocfs2(9), ocfs2(10), ocfs2(11), ocfs2(12),
 	{"xfs", []magic{{"XFSB", 0}}, 32, 16},
@@ -94,6 +96,7 @@ var formats = []format{
 func ocfs2(bits int) format {
 	super := int64(2) << bits
 	inside := super + 0xc0 // id2 of struct ocfs2_dinode
+	// The second magic is the low byte of s_blocksize_bits, at 0x38. s_uuid is at 0x90.
 	return format{"ocfs2", []magic{{"OCFSV2", super}, {string(rune(bits)), inside + 0x38}}, inside + 0x90, 16}
 }
 

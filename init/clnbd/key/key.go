@@ -40,9 +40,9 @@ type Key struct {
 	own     tls.Certificate     // the machine's certificate and what signed it, with the private key
 	trusted []*x509.Certificate // authorities
 	issuers []*x509.Certificate // intermediate authorities
-	private *pem.Block
+	private *pem.Block          // the private key, as the file has it
 
-	shared *Shared
+	shared *Shared // if not nil, the file has a pre-shared key, and the fields above are empty
 }
 
 // Shared is a named pre-shared key (PSK), which replaces certificates. Only a client can use one.
@@ -145,6 +145,8 @@ func (k *Key) classify(all []*x509.Certificate) error {
 	if own < 0 {
 		return errors.New("there is no certificate for the private key: add it to the file")
 	}
+	// A self-signed certificate is a trusted authority, even if it is the machine's own. All others are
+	// intermediates.
 	for i, c := range all {
 		if bytes.Equal(c.RawSubject, c.RawIssuer) && c.CheckSignature(c.SignatureAlgorithm, c.RawTBSCertificate, c.Signature) == nil {
 			k.trusted = append(k.trusted, c)
@@ -211,6 +213,8 @@ func (k *Key) Warning(now time.Time) string {
 				k.describe(c), c.NotBefore.Format(time.DateTime+" MST"))
 		}
 	}
+	// due are the certificates that have expired or expire soon. If one of them is certainly needed, the warning is
+	// about those. Otherwise it is about an authority that may be unused.
 	due := slices.DeleteFunc(k.certificates(), func(c *x509.Certificate) bool { return c.NotAfter.Sub(now) >= expiryNotice(c) })
 	if len(due) == 0 {
 		return ""
@@ -235,7 +239,8 @@ func (k *Key) mayBeUnused(c *x509.Certificate) bool {
 	if c == k.own.Leaf || len(k.trusted) < 2 || !slices.Contains(k.trusted, c) {
 		return false
 	}
-	// A renewed authority keeps its key, so several can have signed.
+	// The machine does not depend on c if c has not signed its certificate, or if another authority has too. Several
+	// can have signed it, because a renewed authority keeps its key.
 	return !k.isSignedBy(c) || slices.ContainsFunc(k.trusted, func(other *x509.Certificate) bool {
 		return other != c && k.isSignedBy(other)
 	})
@@ -280,6 +285,7 @@ func (k *Key) verify(sent []*x509.Certificate, names []string) error {
 	if _, err := sent[0].Verify(o); err != nil {
 		return fmt.Errorf("the server's certificate is not accepted: %w", err)
 	}
+	// A server with this machine's own certificate has a copy of the same key file, and needs no name.
 	if sent[0].Equal(k.own.Leaf) || slices.ContainsFunc(names, func(name string) bool { return sent[0].VerifyHostname(name) == nil }) {
 		return nil
 	}

@@ -21,6 +21,12 @@ import (
 	"golang.org/x/crypto/cryptobyte"
 )
 
+// crypto/tls has no pre-shared keys. So this file and psk_records.go implement the minimum of RFC 8446 for them: one
+// cipher and one curve. Numbers in parentheses are sections of that RFC.
+//
+// The handshake has two steps. In exchangeKeys, both sides send a Hello with an X25519 key. In authenticate, both
+// send an encrypted Finished, which proves that they know the shared key.
+
 // Shared encrypts a connection to a server with the named pre-shared key (PSK), and returns the
 // cipher. After an error the connection is unusable.
 func Shared(conn *net.TCPConn, name string, key []byte) (cipher uint16, err error) {
@@ -31,9 +37,7 @@ func Shared(conn *net.TCPConn, name string, key []byte) (cipher uint16, err erro
 	return pskCipher, install(conn, pskCipher, send, receive)
 }
 
-// crypto/tls has no pre-shared keys. So this file and psk_records.go implement the minimum of RFC 8446 for them:
-// one cipher and one curve.
-// Numbers in parentheses are sections of that RFC.
+// pskCipher is the only cipher that this client offers.
 const pskCipher = tls.TLS_CHACHA20_POLY1305_SHA256
 
 // Types of handshake messages (4).
@@ -80,6 +84,7 @@ func (s *session) exchangeKeys(name string, key []byte) ([]byte, error) {
 	_, _ = rand.Read(o.sessionID[:])
 	a, err := s.exchangeHellos(o, nil)
 	if err == nil && a.cookie != nil {
+		// The answer was a HelloRetryRequest. Send the ClientHello again, with the server's cookie.
 		a, err = s.exchangeHellos(o, a)
 	}
 	if err != nil {
@@ -155,6 +160,7 @@ func (s *session) authenticate(secret []byte) (send, receive []byte, err error) 
 	if err := s.checkRecordBoundary(); err != nil {
 		return nil, nil, err
 	}
+	// Derive the secrets for the application data (7.1). They cover the transcript up to the server's Finished.
 	main := extract(make([]byte, sha256.Size), derive(secret, "derived", sha256.New()))
 	send = derive(main, "c ap traffic", s.transcript)
 	receive = derive(main, "s ap traffic", s.transcript)
@@ -190,7 +196,7 @@ type serverReply struct {
 func (o *clientOffer) hello(retry *serverReply) ([]byte, error) {
 	const pskWithECDH = 1
 	group := encodeUint16(uint16(tls.X25519))
-	covered := sha256.New()
+	covered := sha256.New() // the transcript that the binder covers
 	extensions := slices.Concat(
 		extension(extVersions, vector(1, encodeUint16(tls.VersionTLS13))),
 		extension(extGroups, vector(2, group)),
@@ -201,6 +207,7 @@ func (o *clientOffer) hello(retry *serverReply) ([]byte, error) {
 		covered.Write(retry.transcript)
 	}
 	identities := vector(2, append(vector(2, []byte(o.name)), 0, 0, 0, 0)) // an external key has the age 0
+	// The binder is zeroes at first, because it depends on the rest of the message.
 	binders := vector(2, vector(1, make([]byte, sha256.Size)))
 	extensions = append(extensions, extension(extPSK, slices.Concat(identities, binders))...) // it has to be the last one
 	switch tooLong := len(extensions) > math.MaxUint16; {
@@ -209,6 +216,8 @@ func (o *clientOffer) hello(retry *serverReply) ([]byte, error) {
 	case tooLong || o.name == "":
 		return nil, errors.New("the name of the shared key is empty or too long")
 	}
+	// The fields are the legacy version, the random, the session ID, the ciphers, "no compression", and the
+	// extensions.
 	hello := message(clientHello, slices.Concat(encodeUint16(tls.VersionTLS12), o.random[:], vector(1, o.sessionID[:]),
 		vector(2, encodeUint16(pskCipher)), vector(1, []byte{0}), vector(2, extensions)))
 	covered.Write(hello[:len(hello)-len(binders)])
@@ -239,6 +248,7 @@ func (o *clientOffer) parseReply(body cryptobyte.String, retried bool) (*serverR
 	if err := checkVersion(legacy, random, found); err != nil {
 		return nil, err
 	}
+	// A HelloRetryRequest is a ServerHello whose random is this constant.
 	retryRandom := sha256.Sum256([]byte("HelloRetryRequest"))
 	switch retry := bytes.Equal(random, retryRandom[:]); {
 	case retry && retried:
@@ -260,6 +270,7 @@ func checkVersion(legacy uint16, random []byte, found extensions) error {
 	version, present := found[extVersions]
 	switch {
 	case !present && string(random[24:31]) == "DOWNGRD" && random[31] <= 1:
+		// A server that supports TLS 1.3 ends its random with this marker if it negotiates an older version.
 		return violated(illegalParameter, "it knows TLS 1.3 and chooses an older version")
 	case !present || legacy < tls.VersionTLS10:
 		return violated(protocolVersion, "it does not use TLS 1.3")
@@ -274,7 +285,8 @@ func checkVersion(legacy uint16, random []byte, found extensions) error {
 // extensions are the data of a message's extensions, by type.
 type extensions map[uint16]cryptobyte.String
 
-// parseExtensions reads the list with which a message ends.
+// parseExtensions reads the list of extensions with which a message ends. in is the name of that message, for
+// errors.
 func parseExtensions(rest cryptobyte.String, in string) (extensions, error) {
 	var list cryptobyte.String
 	if !rest.ReadUint16LengthPrefixed(&list) || !rest.Empty() {
@@ -300,6 +312,7 @@ func (e extensions) allowOnly(in string, allowed ...uint16) error {
 	for _, kind := range slices.Sorted(maps.Keys(e)) {
 		switch {
 		case slices.Contains(allowed, kind):
+			// The extension is allowed here.
 		case slices.Contains([]uint16{extGroups, extPSK, extVersions, extCookie, extPSKModes, extKeyShares}, kind):
 			return violated(illegalParameter, "extension %d does not belong in its %s", kind, in)
 		default:

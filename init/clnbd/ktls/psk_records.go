@@ -19,6 +19,12 @@ import (
 	"golang.org/x/crypto/chacha20poly1305"
 )
 
+// This file is the record layer for the handshake in psk.go. Numbers in parentheses are sections of RFC 8446.
+//
+// A record has a header of five bytes: its type, the version 3.3, and two bytes of length. A handshake message has a
+// header of four bytes: its type, and three bytes of length. A message can span several records, and a record can
+// hold several messages.
+
 // Types of records (5.1).
 const (
 	recordCipher    = 20
@@ -35,6 +41,7 @@ const (
 
 // readMessage returns the body of the server's next message, which has to be of the given type.
 func (s *session) readMessage(kind byte) ([]byte, error) {
+	// Read until the message is complete. Stop early if its header is unacceptable, which the checks below report.
 	for len(s.pending) < 4 || len(s.pending) < 4+bodyLength(s.pending) {
 		if len(s.pending) >= 4 && (s.pending[0] != kind || bodyLength(s.pending) > maxMessage) {
 			break
@@ -107,8 +114,8 @@ func (s *session) readFragment() ([]byte, error) {
 	return content, nil
 }
 
-// send writes one flight of the client. There is only one encrypted flight, its Finished or an alert, and a
-// change_cipher_spec precedes it (D.4).
+// send writes a message of the client, in records of the given type. The client sends only one encrypted message,
+// its Finished or an alert, and a change_cipher_spec precedes that (D.4).
 func (s *session) send(kind byte, content []byte) error {
 	var all []byte
 	if s.out != nil {
@@ -122,26 +129,28 @@ func (s *session) send(kind byte, content []byte) error {
 	return err
 }
 
-// bodyLength returns the length of a message's body.
+// bodyLength returns the length of a message's body, from its header.
 func bodyLength(m []byte) int { return int(m[1])<<16 | int(m[2])<<8 | int(m[3]) }
 
-// vector returns data after its length, which has size bytes.
+// vector returns data with a prefix of size bytes that holds its length (3.4).
 func vector(size int, data []byte) []byte {
 	all := binary.BigEndian.AppendUint32(nil, uint32(len(data)))
 	return append(all[4-size:], data...)
 }
 
+// record returns an unencrypted record with its header.
 func record(kind byte, content []byte) []byte {
 	return append([]byte{kind, 3, 3}, vector(2, content)...)
 }
 
+// message returns a handshake message with its header.
 func message(kind byte, body []byte) []byte { return append([]byte{kind}, vector(3, body)...) }
 
 // direction encrypts or decrypts the messages of one side.
 type direction struct {
 	cipher.AEAD
-	nonce []byte
-	count uint64
+	nonce []byte // the IV, from which nextNonce derives the nonce of each record
+	count uint64 // the sequence number of the next record
 }
 
 func newDirection(secret []byte) (*direction, error) {
@@ -153,7 +162,7 @@ func newDirection(secret []byte) (*direction, error) {
 	return &direction{AEAD: aead, nonce: nonce}, err
 }
 
-// nextNonce returns the nonce of the next record.
+// nextNonce returns the nonce of the next record, the IV XOR the sequence number (5.3), and advances that number.
 func (d *direction) nextNonce() []byte {
 	n := binary.BigEndian.AppendUint64(make([]byte, len(d.nonce)-8), d.count)
 	for i, b := range d.nonce {
@@ -185,7 +194,8 @@ func (d *direction) open(record []byte) (kind byte, content []byte, err error) {
 	return inner[len(inner)-1], inner[:len(inner)-1], nil
 }
 
-// must is for HKDF with SHA-256, which fails only for other hashes in FIPS mode.
+// must returns the result of HKDF with SHA-256, and panics on an error. HKDF fails only for other hashes in FIPS
+// mode.
 func must(key []byte, err error) []byte {
 	if err != nil {
 		panic(err)
@@ -232,6 +242,7 @@ type violation struct {
 
 func (v *violation) Error() string { return "the server's TLS is not acceptable: " + v.what }
 
+// violated returns a [violation]. In its text, "it" is the server.
 func violated(alert tls.AlertError, format string, args ...any) error {
 	return &violation{alert, fmt.Sprintf(format, args...)}
 }

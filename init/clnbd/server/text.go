@@ -25,8 +25,8 @@ func Text(s config.Server, allow string) string {
 	fmt.Fprintf(&b, "# Written by clnbd, see clnbd.conf(5).\n[generic]\nport = %d\nlistenaddr = %s\nallowlist = true\n",
 		s.Port, listen(s))
 	if s.TLS != "" {
-		// One file has all three. With AES the server would change its keys after 2^24 answers, and the
-		// client's kernel would lose the connection.
+		// The key file has the certificate, the private key and the authorities. Only ChaCha20 is allowed: with AES
+		// the server would change its keys after 2^24 replies, and the client's kernel would lose the connection.
 		fmt.Fprintf(&b, "force_tls = true\ncertfile = %[1]s\nkeyfile = %[1]s\ncacertfile = %[1]s\n", escape(s.TLS))
 		b.WriteString("tlsprio = NORMAL:-VERS-ALL:+VERS-TLS1.3:-CIPHER-ALL:+CHACHA20-POLY1305\n")
 	}
@@ -41,8 +41,8 @@ func Text(s config.Server, allow string) string {
 	return b.String()
 }
 
-// escape writes a path as the file has it (GKeyFile of GLib). With another virtstyle than none a percent
-// sign would also have a meaning.
+// escape escapes a path for nbd-server's configuration, which is a GKeyFile of GLib. A percent sign needs no escape,
+// because it has a meaning only with a virtstyle other than none.
 func escape(path string) string {
 	return strings.NewReplacer(`\`, `\\`, "\n", `\n`, "\r", `\r`).Replace(path)
 }
@@ -68,7 +68,7 @@ func listen(s config.Server) string {
 	if len(all) > 0 {
 		return strings.Join(all, ", ")
 	}
-	// Machines without IPv6 refuse the address that is for both.
+	// Listen on IPv6 only if a client needs it, because a machine without IPv6 refuses the address "::".
 	for _, p := range s.Allow {
 		if p.Addr().Is6() {
 			return "::, 0.0.0.0"

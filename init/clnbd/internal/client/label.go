@@ -14,8 +14,11 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/kernelfault"
 )
 
-// driverLabel returns the SELinux label that the driver's socket needs, or "". Before Linux 6.18, the driver sends some
-// requests in the name of the program that reads or writes. Each denial drops the connection, and stalls the heartbeat too.
+// driverLabel returns the SELinux label that the driver's socket needs, or "" if the usual label will do.
+//
+// Before Linux 6.18, the driver sends some requests with the credentials of the program that reads or writes the
+// disk. If SELinux denies that program the use of the socket, the connection is dropped, which stalls the cluster's
+// heartbeat too.
 func driverLabel(root string) string {
 	if k, err := kernelfault.Running(root); err == nil && k.Version.AtLeast(6, 18) {
 		return ""
@@ -23,10 +26,12 @@ func driverLabel(root string) string {
 	return lsm.KernelLabel(root)
 }
 
-// dialWithLabel is tcp.Dial for a socket with that label. If the policy refuses it, the socket gets the usual one.
+// dialWithLabel is like tcp.Dial, but gives the socket an SELinux label. If label is "" or the policy refuses it,
+// the socket gets the usual label.
 func dialWithLabel(ctx context.Context, label string, route netip.AddrPort, timeout time.Duration) (conn *net.TCPConn, err error) {
 	dial := func() (err error) {
-		conn, err = tcp.Dial(ctx, route.String(), timeout) // with a single address, it stays on this thread
+		// The label applies to the sockets of one thread. A dial to a single address stays on the calling thread.
+		conn, err = tcp.Dial(ctx, route.String(), timeout)
 		return err
 	}
 	if label != "" {

@@ -20,6 +20,10 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 )
 
+// This file finds out what depends on an attached disk: the users that forbid a detach, and the cluster's heartbeat.
+// A node resets itself if it cannot write its heartbeat for the "dead time", so that time limits how long a disk may
+// stall.
+
 // InUseError reports that a disk cannot be detached because it is in use.
 type InUseError struct {
 	Client config.Client
@@ -94,6 +98,7 @@ func requestTimeout(root string, line config.Client) time.Duration {
 	if err != nil || s == nil || s.HeartbeatThreshold == 0 {
 		return DefaultTimeout
 	}
+	// A third of the dead time, rounded down to whole seconds.
 	return max((cluster.Timing{DeadThreshold: s.HeartbeatThreshold}).DeadTime().Truncate(3*time.Second)/3, config.ShortestTimeout)
 }
 

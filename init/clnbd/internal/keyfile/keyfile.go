@@ -36,10 +36,11 @@ func Copy(from, to string) error {
 // Expiry describes the certificates of a key file. It is zero if there are none.
 type Expiry struct {
 	Time    time.Time // when the first of them expires
-	Warning string    // one is not valid now, or expires soon
+	Warning string    // set if a certificate is not valid now or expires soon, or if the file cannot be loaded
 }
 
-// ReadExpiry describes the copy of a key file that is in use.
+// ReadExpiry describes the copy of a key file that is in use. file is the path of the original, which the warning
+// names. The result is zero if the copy does not exist.
 func ReadExpiry(file, keyCopy string) (e Expiry) {
 	if _, err := os.Stat(keyCopy); err != nil {
 		return e
@@ -125,6 +126,7 @@ func keyWarnings(at conf.Pos, path string, info fs.FileInfo, k *key.Key) conf.Fi
 			Mend:     fix,
 		})
 	}
+	// 0o006 is read or write access for all users, and 0o060 for the file's group.
 	switch mode := info.Mode().Perm(); {
 	case mode&0o006 != 0: // as scp leaves it
 		warn("the key file "+path+", which every user of this machine can "+permission(mode),
@@ -133,7 +135,7 @@ func keyWarnings(at conf.Pos, path string, info fs.FileInfo, k *key.Key) conf.Fi
 		warn("the key file "+path+", which the members of its group can "+permission(mode>>3),
 			"a file for root only", "type chmod 600 "+shellword.Quote(path))
 	}
-	if info.Mode()&0o022 == 0 { // otherwise the warning above has named the fix
+	if info.Mode()&0o022 == 0 { // if they can write, the warning above has named the fix
 		found = append(found, rootonly.Findings(at, config.CodeKey, path)...)
 	}
 	if w := k.Warning(time.Now()); w != "" {

@@ -33,18 +33,20 @@ const (
 // pollsNeeded is how many consecutive samples must show only that reading.
 const pollsNeeded = 3
 
-// connHistory is what the samples of a connection have shown.
+// connHistory is what the samples of a connection have shown. A "poll" is one reading of the identity.
 type connHistory struct {
-	traffic
-	polls int
+	traffic     // the counters at the last sample
+	polls   int // consecutive samples whose new traffic consisted only of polls
 }
 
 // next returns the history after another sample.
 func (h connHistory) next(now traffic) connHistory {
 	received, sent := now.received-h.received, now.sent-h.sent
 	if received == 0 && sent == 0 {
+		// An idle interval says nothing about the client.
 		return h
 	}
+	// n is the number of polls that would explain the bytes sent. Check that the other numbers fit it.
 	n := sent / pollReplies
 	plain := received == n*pollRequests && sent == n*pollReplies
 	encrypted := received == n*pollRequestsTLS && sent <= n*(pollReplies+maxTLSOverhead)
@@ -77,6 +79,7 @@ func (c *Census) Sample(s Server, successor int) ([]netip.Addr, error) {
 	}
 	before := c.seen
 	c.seen = make(map[string]connHistory)
+	// For each address, count the connections that only poll, and all others.
 	polling, others := make(map[netip.Addr]int), make(map[netip.Addr]int)
 	var clients []netip.Addr
 	for _, socket := range open {
@@ -99,6 +102,7 @@ func (c *Census) Sample(s Server, successor int) ([]netip.Addr, error) {
 			clients = append(clients, socket.client)
 		}
 	}
+	// Keep the clients of nbd-server that have exactly one connection of each kind.
 	return slices.DeleteFunc(clients, func(a netip.Addr) bool { return polling[a] != 1 || others[a] != 1 }), nil
 }
 

@@ -45,7 +45,7 @@ func (s Server) sockets() ([]socket, error) {
 	return sockets(all)
 }
 
-// Exists reports whether the server may have a process.
+// Exists reports whether the server has a process. It also returns true if the processes cannot be listed.
 func (s Server) Exists() bool {
 	all, err := s.processes()
 	return err != nil || len(all) > 0
@@ -141,6 +141,7 @@ func (s Server) writeList(list allow.List) error {
 	listens := func(on func(netip.Addr) bool) bool {
 		return slices.ContainsFunc(all, func(c socket) bool { return c.listening && on(c.local) })
 	}
+	// The list needs both forms only if there are sockets of both families.
 	kind := allow.Separate
 	switch {
 	case !listens(netip.Addr.Is4) || listens(netip.Addr.Is4In6):
@@ -222,7 +223,8 @@ func parseConf(conf string, current config.Server) (config.Server, bool) {
 		line.Cache = sync != "true"
 	}
 	line.Listen = nil
-	// These two were written for a line without --listen.
+	// Earlier versions wrote one of these two wildcard values for a line without --listen. Take them literally only
+	// if the current line has that option.
 	if listen := settings["listenaddr"]; len(current.Listen) > 0 || listen != "0.0.0.0" && listen != "::, 0.0.0.0" {
 		for word := range strings.SplitSeq(listen, ", ") {
 			address, err := netip.ParseAddr(word)
@@ -273,6 +275,7 @@ func find(root, conf string, pid int) (process, bool) {
 	for _, thread := range p.threads() {
 		line, _ := os.ReadFile(filepath.Join(thread, "cmdline")) // empty while the thread exits
 		args := strings.Split(string(line), "\x00")
+		// -C is nbd-server's option for its configuration file.
 		if i := slices.Index(args, "-C"); i >= 0 && i+1 < len(args) {
 			return p, namesFile(args[i+1], conf)
 		}
@@ -280,8 +283,8 @@ func find(root, conf string, pid int) (process, bool) {
 	return process{}, false
 }
 
-// namesFile reports whether an argument names the file conf. Earlier versions of clnbd passed a relative
-// path on, and nbd-server has left the directory to which it was relative.
+// namesFile reports whether an argument of nbd-server names the file conf. Earlier versions of clnbd could pass a
+// relative path. nbd-server has changed its working directory since, so only the end of such a path can be compared.
 func namesFile(arg, conf string) bool {
 	return arg == conf || !filepath.IsAbs(arg) && strings.HasSuffix(conf, filepath.Join("/", arg))
 }
@@ -296,6 +299,7 @@ func (p process) threads() []string {
 	entries, _ := os.ReadDir(filepath.Join(p.dir, "task")) // none if it has just exited
 	for _, e := range entries {
 		dir := filepath.Join(p.dir, "task", e.Name())
+		// Z (zombie) and X (dead) are the states of a thread that has exited.
 		if stat, err := procfs.ReadStat(dir); err == nil && stat.State != "Z" && stat.State != "X" {
 			live = append(live, dir)
 		}

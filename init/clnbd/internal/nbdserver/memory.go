@@ -12,6 +12,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// This file limits the server's memory. The budget decides whether a request may have a buffer, and the pool,
+// buffers, supplies that buffer.
+
 // clnbd(8) promises 512 MiB for the process. Buffers take up to 352 MiB: maxMemory, maxDrained, the reserves, and a
 // chunk for each call to the disk. The rest is for goroutines, the connections' own buffers and the garbage collector.
 const (
@@ -31,12 +34,13 @@ const (
 // buffers keeps free buffers for reuse. They are outside Go's heap, which would grow to a multiple of their size.
 var buffers struct {
 	sync.Mutex
-	free  [bits.UintSize][][]byte // by powers of two
-	total int                     // free or in use
+	free  [bits.UintSize][][]byte // indexed by sizeClass
+	total int                     // the bytes of all buffers, free or in use
 	timer *time.Timer             // returns the free ones to the kernel, so that an idle server is small
 }
 
-// sizeClass returns the logarithm of the size of a buffer for n bytes.
+// sizeClass returns the base-2 logarithm of the size of a buffer for n bytes. That size is the next power of two,
+// and at least a page.
 func sizeClass(n int) int { return bits.Len(uint(max(n, os.Getpagesize()) - 1)) }
 
 // allocate returns zeroes that are aligned for direct I/O. Like make, it ends the process if memory has run out.
@@ -62,6 +66,7 @@ func getBuffer(n int) []byte {
 	}
 	buffers.total += 1 << class
 	if buffers.total > maxMemory+maxConns*connReserve {
+		// The pool is larger than all requests in flight can need, so release the free buffers of other sizes.
 		freeBuffers()
 	}
 	if buffers.timer == nil {
@@ -79,6 +84,7 @@ func getBuffer(n int) []byte {
 	return allocate(1 << class)[:n]
 }
 
+// putBuffer returns a buffer from getBuffer to the pool. b may be nil.
 func putBuffer(b []byte) {
 	if b != nil {
 		class := sizeClass(cap(b))
@@ -105,13 +111,13 @@ func cost(n int) int { return 1<<sizeClass(n) + overhead }
 // budget limits the requests in flight and their memory.
 type budget struct {
 	mu    sync.Mutex
-	freed sync.Cond
-	used  int // the sum over all accounts; guarded by mu
+	freed sync.Cond // signalled when memory is released or an account is closed
+	used  int       // the sum over all accounts; guarded by mu
 }
 
 // account is one connection's part of the budget, whose mutex protects it.
 type account struct {
-	requests, used int
+	requests, used int // the requests in flight, and their cost in bytes
 	closed         bool
 }
 
@@ -134,6 +140,8 @@ func (b *budget) acquire(a *account, n int, read bool) (granted int, ok bool) {
 			b.used += cost(n)
 			return n, true
 		case a.requests == 0:
+			// This connection has nothing in flight, so it could only wait for others. Ask for one chunk instead,
+			// which always fits into connReserve.
 			n = chunk
 		default:
 			b.freed.Wait()
@@ -142,6 +150,7 @@ func (b *budget) acquire(a *account, n int, read bool) (granted int, ok bool) {
 	return 0, false
 }
 
+// release returns the memory of finished requests. n is the sum of their costs.
 func (b *budget) release(a *account, requests, n int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -8,15 +8,20 @@ import (
 	"syscall"
 )
 
+// This file has the wire format of NBD. The names follow doc/proto.md of the NBD project: optGo is NBD_OPT_GO,
+// repAck is NBD_REP_ACK, and so on. All numbers are big-endian.
+
 // Numbers of the handshake.
 const (
 	magicServer      = "NBDMAGIC"
 	magicOption      = "IHAVEOPT"
 	magicOptionReply = 0x3e889045565a9
 
+	// Flags of the greeting.
 	fixedNewstyle = 1 << 0
 	noZeroes      = 1 << 1
 
+	// Options, which the client sends.
 	optExportName = 1
 	optAbort      = 2
 	optList       = 3
@@ -24,6 +29,7 @@ const (
 	optInfo       = 6
 	optGo         = 7
 
+	// Types of the replies to an option, and of the information in a repInfo.
 	repAck         = 1
 	repServer      = 2
 	repInfo        = 3
@@ -48,6 +54,7 @@ const (
 	requestSize  = 28
 	replySize    = 16
 
+	// Flags of an export, which tell the client what it may request.
 	flagHasFlags    = 1 << 0
 	flagReadOnly    = 1 << 1
 	flagFlush       = 1 << 2
@@ -63,9 +70,12 @@ const (
 	cmdTrim        = 4
 	cmdWriteZeroes = 6
 
+	// Flags of a request. FUA (force unit access) asks for a write that is durable before its reply. NoHole asks
+	// write-zeroes to keep the range allocated.
 	cmdFlagFUA    = 1 << 0
 	cmdFlagNoHole = 1 << 1
 
+	// Error codes of a reply. 0 means success.
 	errPerm    = 1
 	errIO      = 5
 	errNoMem   = 12
@@ -78,7 +88,7 @@ var be = binary.BigEndian
 // request is the header of a request in the transmission phase.
 type request struct {
 	flags, command uint16
-	cookie, offset uint64
+	cookie, offset uint64 // the reply repeats the cookie; offset and length are in bytes
 	length         uint32
 }
 
@@ -96,10 +106,10 @@ func parseRequest(b []byte) (request, error) {
 	}, nil
 }
 
-// check returns the error with which a request is refused, or 0.
+// check returns the error code with which a request is refused, or 0. size is that of the disk in bytes.
 func (r request) check(size uint64, readOnly bool) uint32 {
-	known := uint16(cmdFlagFUA)
-	beyondEnd := uint32(errInvalid)
+	allowedFlags := uint16(cmdFlagFUA)
+	beyondEnd := uint32(errInvalid) // the code for a range that ends beyond the disk
 	modifies := true
 	switch r.command {
 	case cmdRead, cmdFlush:
@@ -107,13 +117,14 @@ func (r request) check(size uint64, readOnly bool) uint32 {
 	case cmdWrite:
 		beyondEnd = errNoSpace
 	case cmdWriteZeroes:
-		known, beyondEnd = known|cmdFlagNoHole, errNoSpace
+		allowedFlags, beyondEnd = allowedFlags|cmdFlagNoHole, errNoSpace
 	case cmdTrim:
+		// The defaults above apply.
 	default:
 		return errInvalid
 	}
 	switch {
-	case r.flags&^known != 0, r.command == cmdRead && r.length > maxPayload:
+	case r.flags&^allowedFlags != 0, r.command == cmdRead && r.length > maxPayload:
 		return errInvalid
 	case modifies && readOnly:
 		return errPerm

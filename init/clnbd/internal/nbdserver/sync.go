@@ -8,22 +8,25 @@ import (
 	"sync/atomic"
 )
 
+// This file coordinates concurrent writes to one disk. A syncer makes them durable, and a rangeLock keeps those that
+// overlap in order.
+
 // syncer lets many writes share one fdatasync.
 //
 // Linux reports a writeback error once for an open file, and does not say which write it has hit. So the
 // calls run one at a time, and a failure goes to every write that began before the failure was recorded.
 // A second open file would not allow a second call: a flush that fails can lose the disk's whole cache.
 type syncer struct {
-	call      func() error
-	dropCache func()
-	failures  atomic.Uint64
+	call      func() error  // runs fdatasync; "a call" below means one run of it
+	dropCache func()        // removes the disk's clean pages from the page cache
+	failures  atomic.Uint64 // the number of calls that have failed
 
 	// mu guards the fields below. started is done, or done+1 while a call runs.
-	mu            sync.Mutex
-	finished      sync.Cond
-	started, done uint64 // calls
-	last          error  // of the last call that failed
-	stale         bool   // the previous call failed
+	mu             sync.Mutex
+	finished       sync.Cond // signalled at the end of each call
+	started, done  uint64    // the numbers of calls that have started and ended
+	last           error     // the error of the last call that failed
+	previousFailed bool      // the next call must drop the cache again; see run
 }
 
 func (s *syncer) init(call func() error, dropCache func()) {
@@ -39,6 +42,8 @@ func (s *syncer) failureCount() uint64 { return s.failures.Load() }
 func (s *syncer) sync(mark uint64) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	// A call that is running already may have missed the caller's write, so only the next one counts. The first
+	// waiter that finds no call running makes it for all.
 	for needed := s.started + 1; s.done < needed; {
 		if s.started > s.done {
 			s.finished.Wait()
@@ -52,20 +57,20 @@ func (s *syncer) sync(mark uint64) error {
 	return nil
 }
 
-// run makes one call, and releases the mutex during it.
+// run makes one call. The caller holds mu, which run releases during the call.
 func (s *syncer) run() {
 	s.started++
-	stale := s.stale
+	previousFailed := s.previousFailed
 	s.mu.Unlock()
 	err := s.call()
 	// A page that could not be written counts as clean, and reads would return data that the disk does not
 	// have. A page that was dirty again at the failure can be dropped only after the next call.
-	if err != nil || stale {
+	if err != nil || previousFailed {
 		s.dropCache()
 	}
 	s.mu.Lock()
-	s.stale = err != nil
-	if s.stale {
+	s.previousFailed = err != nil
+	if s.previousFailed {
 		s.last = err
 		s.failures.Add(1)
 	}
@@ -82,14 +87,15 @@ type rangeLock struct {
 
 // span is an entry in the queue of a rangeLock.
 type span struct {
-	from, to int64
+	from, to int64         // byte offsets; to is exclusive
 	blockers int           // older spans that overlap
-	ready    chan struct{} // nil if there never were any
+	ready    chan struct{} // closed when blockers falls to 0; nil if it was 0 from the start
 }
 
 func (s *span) overlaps(o *span) bool { return s.from < o.to && o.from < s.to }
 
-// enqueue does not block. The caller calls wait, and later unlock.
+// enqueue adds a range to the end of the queue, without blocking. The caller then calls wait, and later unlock, even
+// if the wait was cancelled.
 func (l *rangeLock) enqueue(from, to int64) *span {
 	s := &span{from: from, to: to}
 	l.mu.Lock()
@@ -106,7 +112,7 @@ func (l *rangeLock) enqueue(from, to int64) *span {
 	return s
 }
 
-// wait returns false if it was cancelled.
+// wait blocks until all older spans that overlap s are unlocked. It returns false if cancel is closed first.
 func (s *span) wait(cancel <-chan struct{}) bool {
 	if s.ready == nil {
 		return true
@@ -119,6 +125,7 @@ func (s *span) wait(cancel <-chan struct{}) bool {
 	}
 }
 
+// unlock removes a span from the queue, and wakes the spans that waited only for it.
 func (l *rangeLock) unlock(s *span) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

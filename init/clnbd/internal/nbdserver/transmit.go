@@ -15,14 +15,21 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// This file is the transmission phase of a connection. One goroutine reads the requests in transmit. A request that
+// has to wait for the disk gets a goroutine of its own, so replies can leave in any order.
+//
+// Each request takes its memory from the server's budget (memory.go). If the budget grants less than the request
+// needs, the request runs "in parts", one chunk at a time.
+
+// inputBuffer is the size in bytes of the buffer through which a connection reads its requests.
 const inputBuffer = 64 << 10
 
 // job is a request on its way from the socket to its reply.
 type job struct {
 	request
 	data []byte // of a write, or for the reply to a read
-	cost int    // taken from the budget
-	code uint32 // of the reply
+	cost int    // bytes taken from the budget; 0 for a part, which borrows the buffer of the whole request
+	code uint32 // the error code of the reply; 0 means success
 	more bool   // this is a part of a write, and the last part will sync it
 }
 
@@ -32,7 +39,7 @@ func (c *conn) transmit() error {
 	in := bufio.NewReaderSize(&c.input, inputBuffer)
 	disk := c.server.config.Disk
 	var head [requestSize]byte
-	var held []*job
+	var held []*job // jobs that have finished at once, and whose replies are not sent yet
 	defer func() { c.releaseJobs(held...) }()
 	for {
 		if _, err := io.ReadFull(in, head[:]); err != nil {
@@ -49,6 +56,8 @@ func (c *conn) transmit() error {
 			return fmt.Errorf("a write has %d bytes, and the limit is %d", r.length, maxPayload)
 		}
 		j := &job{request: r, code: r.check(c.size, disk.readOnly)}
+		// size is the buffer that the request needs. A refused write needs one too, because its data must still be
+		// taken from the stream.
 		size := 0
 		if r.command == cmdWrite || r.command == cmdRead && j.code == 0 {
 			size = int(r.length)
@@ -98,6 +107,8 @@ func (c *conn) runInParts(j *job, in io.Reader) error {
 			}
 		}
 	}
+	// The first pass writes the parts, or checks that they can be read. The reply has its error code before its
+	// data, so a read needs a second pass to send the data.
 	mark := disk.syncer.failureCount()
 	for part := range parts {
 		if j.command == cmdWrite {
@@ -107,6 +118,7 @@ func (c *conn) runInParts(j *job, in io.Reader) error {
 		}
 		switch {
 		case j.code != 0:
+			// The request has failed already. The loop continues only to take the rest of a write from the stream.
 			continue
 		case j.command == cmdWrite:
 			c.modify(part, disk.enqueue(part.request))
@@ -133,7 +145,7 @@ func (c *conn) runInParts(j *job, in io.Reader) error {
 	return nil
 }
 
-// smallReadFollows reports whether such a request has arrived already.
+// smallReadFollows reports whether the next request has arrived already, and is a read of at most copyLimit bytes.
 func smallReadFollows(in *bufio.Reader) bool {
 	if in.Buffered() < requestSize {
 		return false
@@ -143,7 +155,7 @@ func smallReadFollows(in *bufio.Reader) bool {
 	return err == nil && r.command == cmdRead && r.length <= copyLimit
 }
 
-// releaseJobs frees what the jobs hold.
+// releaseJobs frees the buffers of finished or dropped jobs, and returns their cost to the budget.
 func (c *conn) releaseJobs(jobs ...*job) {
 	cost := 0
 	for _, j := range jobs {
@@ -159,9 +171,9 @@ const copyLimit = 16 << 10
 
 // replyQueue collects the replies that become ready while others are being sent.
 type replyQueue struct {
-	mu      sync.Mutex
+	mu      sync.Mutex // guards pending and sending
 	pending []*job
-	sending bool
+	sending bool   // a goroutine, the sender, is in the loop of reply
 	scratch []byte // belongs to the sender
 }
 
@@ -197,6 +209,8 @@ func (c *conn) reply(jobs ...*job) {
 	q.sending = false
 }
 
+// send writes a batch of replies with few system calls. It collects headers and small payloads in one buffer, and
+// flushes that buffer together with each payload that it does not copy.
 func (c *conn) send(batch []*job) error {
 	out := c.replies.scratch[:0]
 	for _, j := range batch {
@@ -221,7 +235,8 @@ func (c *conn) send(batch []*job) error {
 	return c.write(out)
 }
 
-// write sends nothing on a closed connection, because a request that was dropped has no error code.
+// write sends data to the client. It sends nothing on a closed connection: a request that was dropped still has the
+// code 0, so its reply would report a success.
 func (c *conn) write(data ...[]byte) error {
 	if c.closed() {
 		return net.ErrClosed
@@ -254,6 +269,8 @@ func (c *conn) start(j *job) (finished bool) {
 			c.reply(j)
 		}()
 	default:
+		// A write, trim or write-zeroes. It enters the queue before its goroutine starts, so that overlapping
+		// requests keep the order of their arrival.
 		extent := disk.enqueue(j.request)
 		go func() {
 			c.modify(j, extent)
@@ -263,7 +280,8 @@ func (c *conn) start(j *job) (finished bool) {
 	return false
 }
 
-// enterDisk waits for a slot. It returns false if the connection was closed.
+// enterDisk waits until fewer than maxDiskCalls requests are in a system call, and takes a slot for the caller, who
+// returns it with leaveDisk. It returns false without a slot if the connection was closed.
 func (c *conn) enterDisk() bool {
 	select {
 	case c.server.diskSlots <- struct{}{}:
@@ -275,7 +293,7 @@ func (c *conn) enterDisk() bool {
 
 func (c *conn) leaveDisk() { <-c.server.diskSlots }
 
-// read runs a read. If it drops the request, the connection is closed.
+// read runs a read, and sets j.code. If the connection closes while read waits for a slot, it drops the request.
 func (c *conn) read(j *job) {
 	if c.enterDisk() {
 		j.code = c.server.diskResult(j.request, c.server.config.Disk.read(j.data, int64(j.offset)))
@@ -283,8 +301,8 @@ func (c *conn) read(j *job) {
 	}
 }
 
-// modify runs a write, a trim or a write-zeroes. If it drops the request, the connection is closed, and so
-// no reply is sent.
+// modify runs a write, a trim or a write-zeroes, and sets j.code. extent is the request's entry in the range lock,
+// which modify always unlocks. It drops a request only if the connection is closed, and no reply is sent then.
 func (c *conn) modify(j *job, extent *span) {
 	disk := c.server.config.Disk
 	if !extent.wait(c.ctx.Done()) || !c.enterDisk() {
@@ -300,7 +318,9 @@ func (c *conn) modify(j *job, extent *span) {
 	mark := disk.syncer.failureCount()
 	err := disk.apply(j)
 	c.leaveDisk()
-	if err == nil && mark != 0 && !disk.direct { // once a sync has failed, also with the option cache
+	if err == nil && mark != 0 && !disk.direct {
+		// A sync of this disk has failed before, so a later sync that succeeds proves nothing (see Disk.verify).
+		// Each change is therefore synced and read back, even with the option cache.
 		j.code = c.server.diskResult(j.request, c.syncAndVerify(j, mark))
 		disk.ranges.unlock(extent)
 		return
@@ -317,7 +337,8 @@ func (c *conn) modify(j *job, extent *span) {
 	j.code = c.server.diskResult(j.request, err)
 }
 
-// syncAndVerify needs the lock on the range, because a newer write would look like a loss.
+// syncAndVerify makes a change durable and reads it back, except for a trim. The caller must still hold the lock on
+// the range, because a newer write would look like a loss.
 func (c *conn) syncAndVerify(j *job, mark uint64) error {
 	disk := c.server.config.Disk
 	if err := disk.syncer.sync(mark); err != nil || j.command == cmdTrim || !c.enterDisk() {
@@ -334,6 +355,9 @@ func (c *conn) syncAndVerify(j *job, mark uint64) error {
 //
 // The protocol demands that the requests before NBD_CMD_DISC are handled. But the kernel also sends that command
 // when a disk is detached by force. So such a write is refused if another connection may have written to its range.
+//
+// If beginWrite returns true, the caller must call endWrite. If it returns false, it has either closed the
+// connection or set j.code.
 func (c *conn) beginWrite(j *job, extent *span) bool {
 	hungUp := c.hungUp()
 	if c.closed() || hungUp && !c.endsWithDisconnect() {
@@ -358,10 +382,13 @@ func (c *conn) endWrite() {
 	}
 }
 
+// enqueue puts a request into the queue of the range lock. The range is widened to whole blocks, because the write
+// of a partial block rewrites all of that block.
 func (d *Disk) enqueue(r request) *span {
 	return d.ranges.enqueue(d.alignOutward(int64(r.offset), int64(r.length)))
 }
 
+// apply makes the system calls of a write, a trim or a write-zeroes. It does not wait until the change is durable.
 func (d *Disk) apply(j *job) error {
 	at, length := int64(j.offset), int64(j.length)
 	switch j.command {

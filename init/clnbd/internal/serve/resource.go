@@ -21,9 +21,12 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 )
 
-// A client can write the header of any format to its disk. That must not keep the server from starting
-// again. So an image that was served is marked as raw, by an extended attribute: it survives a reboot, and
-// every node that has the file sees it.
+// This file checks a server's resource, the image or block device that it serves. clnbd serves only raw images, and
+// refuses one with the header of another format, such as qcow2.
+
+// formatAttribute is the extended attribute that marks an image as raw once it has been served. A client can write
+// the header of any format to its disk, and that must not keep the server from starting again. The mark survives a
+// reboot, and every node that has the file sees it.
 const formatAttribute = "user.clnbd.format"
 
 // CheckResource returns an error if a server could not export the resource at path. If raw is true, it accepts an
@@ -64,6 +67,7 @@ func foreignFormat(path string) error {
 	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
 		return nil
 	}
+	// A PathError means that the image could not be read, which says nothing about its format.
 	if err := nbdserver.Check(path); !errors.As(err, new(*fs.PathError)) {
 		return err
 	}

@@ -17,8 +17,12 @@ import (
 	"github.com/o2cb-go/o2cb/init/clnbd/config"
 )
 
+// This file compares the settings of a running server (served) with its line in the configuration (line), and opens
+// the server's TCP sockets.
+
 // sameSettings reports whether a server's settings match a line, except for those that can change while it runs.
 func sameSettings(served, line config.Server) bool {
+	// normal blanks out what may differ: the allowed clients, the group, and the path of the key file.
 	normal := func(s config.Server) string {
 		s.Allow = nil
 		s.Group = ""
@@ -46,6 +50,7 @@ func excessAccess(served, line config.Server) string {
 	for _, old := range listenAddresses(served) {
 		switch {
 		case slices.ContainsFunc(listenAddresses(line), func(a netip.Addr) bool { return covers(a, old) }):
+			// The line still listens on this address.
 		case len(served.Listen) == 0:
 			all = append(all, "listens on all addresses")
 		default:
@@ -66,8 +71,8 @@ func covers(socket, address netip.Addr) bool {
 	return socket == address || (socket.IsUnspecified() && acceptsFamily)
 }
 
-// listenAddresses returns the addresses on which a server needs a socket, sorted. The kernel refuses
-// a socket that another one covers.
+// listenAddresses returns the addresses on which a server needs a socket, sorted. It omits an address that a
+// wildcard in the list covers, because the kernel would refuse that socket.
 func listenAddresses(line config.Server) []netip.Addr {
 	if len(line.Listen) == 0 {
 		return []netip.Addr{netip.IPv6Unspecified()}
@@ -98,6 +103,7 @@ func listenAll(line config.Server) ([]net.Listener, error) {
 	return all, nil
 }
 
+// listenOn opens one socket. If the port is in use, it retries for a second.
 func listenOn(at netip.AddrPort) (net.Listener, error) {
 	network, address := "tcp", at.String()
 	if at.Addr().Is4() {
