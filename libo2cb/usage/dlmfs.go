@@ -16,7 +16,9 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/stack"
 )
 
-// place is a domain in the root directory of some dlmfs.
+// This file finds the directories of the lock domains, on all mounts of dlmfs in all mount namespaces.
+
+// place is the directory of a domain: name is the domain's name, and root is the path of the dlmfs that has it.
 type place struct{ name, root string }
 
 // places lists the directories of this node's domains. Each mount of dlmfs is a separate file system with its own
@@ -34,7 +36,7 @@ func (v *View) places(mounts *procfs.Mounts) (places, error) {
 	if err != nil && !errors.Is(err, stack.ErrNotMounted) {
 		return found, err
 	}
-	seen := map[string]bool{}
+	seen := map[string]bool{} // the file systems that were listed, by device number
 	if err == nil {
 		names, err := smallfile.Directories(mountPoint)
 		if err != nil {
@@ -52,6 +54,7 @@ func (v *View) places(mounts *procfs.Mounts) (places, error) {
 	if !v.proc.Own() {
 		return found, nil // /proc/PID/root cannot be followed in another system's files
 	}
+	// List each other dlmfs once. A file system counts as unlisted only if none of its mounts could be listed.
 	unlisted := map[string]string{}
 	for _, m := range mounts.Kept {
 		if m.Type != dlmfsType || seen[m.Device] {
@@ -129,6 +132,7 @@ func (v *View) unreachable(p places, mounts *procfs.Mounts) map[string]string {
 			return found
 		}
 	}
+	// debugfs is unavailable, so assume the worst.
 	if len(p.unlisted) > 0 {
 		found[unknownDomain] = another
 	}
@@ -146,5 +150,5 @@ func (v *View) Private() bool {
 		return false
 	}
 	info, err := os.Stat(mountPoint)
-	return err == nil && info.Mode()&0o001 == 0
+	return err == nil && info.Mode()&0o001 == 0 // other users may not enter the directory
 }

@@ -16,6 +16,12 @@ import (
 	"github.com/o2cb-go/o2cb/internal/procfs"
 )
 
+// This file finds the locks that a process has open, from its descriptors in /proc.
+//
+// libo2dlm publishes two more facts through memfds (anonymous files, whose names /proc shows): the lock that a
+// process waits for, and the locks that it has released but keeps open for reuse. It also opens a lock with O_PATH
+// while it waits, which does not take the lock.
+
 // lock is a lock file or a domain's directory that a process has open.
 type lock struct {
 	domain   string
@@ -36,23 +42,26 @@ func (v *View) eachLock(ctx context.Context, mounts *procfs.Mounts, wanted func(
 	}
 	return v.proc.Programs(ctx, func(p procfs.Program) {
 		var locks []lock
-		var links, lists, waits []string
+		// links[i] is the path in /proc of the descriptor of locks[i]. The other two hold what libo2dlm's memfds
+		// show.
+		var links, cachedLists, waitNames []string
 		p.DescriptorsTo(wanted, func(d procfs.Descriptor) {
 			if strings.HasPrefix(d.Path, cachedFile) {
-				lists = append(lists, d.Link)
+				cachedLists = append(cachedLists, d.Link)
 			} else if name, is := strings.CutPrefix(d.Path, waitingFile); is {
-				waits = append(waits, name)
+				waitNames = append(waitNames, name)
 			} else if l, ok := v.lockOf(d, mounts); ok {
 				locks, links = append(locks, l), append(links, d.Link)
 			}
 		})
-		for _, l := range nameQueues(locks, waits) {
+		for _, l := range nameQueues(locks, waitNames) {
 			do(p.PID, l)
 		}
 		for i, l := range locks {
-			l.cached = slices.ContainsFunc(lists, func(list string) bool { return isCached(list, links[i]) })
+			l.cached = slices.ContainsFunc(cachedLists, func(list string) bool { return isCached(list, links[i]) })
 			do(p.PID, l)
 		}
+		// A working directory or root directory in a domain keeps it joined too.
 		for _, name := range []string{"cwd", "root"} {
 			if domain := v.domainAt(filepath.Join(p.Dir, name), mounts); domain != "" {
 				do(p.PID, lock{domain: domain})
@@ -88,13 +97,16 @@ func mayBeLock(mounts *procfs.Mounts, domains map[string]*Domain) func(string) b
 // waitingFile begins the path of a memfd that names the lock for which a process waits.
 const waitingFile = "/memfd:" + dlmfs.Waiting
 
-// nameQueues sets the request of each helper lock that a process has open, and returns the requested locks.
-// The candidates are its O_PATH descriptors and the names of its memfds. Any user can create a memfd, so
-// a name counts only if the process also has the domain's directory or a helper lock of the queue open.
-// The directory gets the request too: a request that has bypassed the queue has nothing else.
-func nameQueues(locks []lock, waits []string) (requested []lock) {
+// nameQueues works out which locks a process is waiting for, and returns them. locks are its open files on dlmfs,
+// and waitNames the DOMAIN/LOCK names of its memfds. It also sets the field request in the elements of locks that
+// belong to such a wait: the helper locks of the queue, and the domain's directory. The directory is included
+// because a request that has bypassed the queue has nothing else open.
+//
+// The candidates are the names of the memfds and the O_PATH descriptors. Any user can create a memfd, so a name
+// counts only if the process also has the domain's directory or a helper lock of the queue open.
+func nameQueues(locks []lock, waitNames []string) (requested []lock) {
 	var candidates []lock
-	for _, name := range waits {
+	for _, name := range waitNames {
 		domain, resource := split(name)
 		candidates = append(candidates, lock{domain: domain, resource: resource})
 	}
@@ -105,7 +117,7 @@ func nameQueues(locks []lock, waits []string) (requested []lock) {
 	}
 	for n, c := range candidates {
 		queue := dlmfs.Queue(c.resource)
-		fromMemfd := n < len(waits)
+		fromMemfd := n < len(waitNames) // those candidates were added first
 		for i, l := range locks {
 			matches := strings.HasPrefix(l.resource, queue) || (l.resource == "" && fromMemfd)
 			if l.domain == c.domain && matches {
@@ -131,6 +143,7 @@ func isCached(list, link string) bool {
 		return false
 	}
 	defer f.Close()
+	// The list has four bytes for each descriptor number. They are not zero if that descriptor is cached.
 	var word [4]byte
 	_, err = f.ReadAt(word[:], 4*fd)
 	return err == nil && word != [4]byte{}
@@ -154,6 +167,8 @@ func (v *View) domainAt(link string, mounts *procfs.Mounts) string {
 // lockOf returns the lock of a descriptor, if it is on dlmfs. An O_PATH descriptor does not hold its lock.
 // Package libo2dlm opens one to show which lock it waits for.
 func (v *View) lockOf(d procfs.Descriptor, mounts *procfs.Mounts) (l lock, ok bool) {
+	// m is nil for a mount of a type that was not asked for, and for one that is in no mount table. Info.Place means
+	// O_PATH.
 	m := mounts.ByID(d.Mount)
 	if d.Info.Place() && m == nil {
 		return l, false
@@ -162,9 +177,11 @@ func (v *View) lockOf(d procfs.Descriptor, mounts *procfs.Mounts) (l lock, ok bo
 		return l, false
 	}
 	if m != nil && procfs.Within(d.Path, m.Path) {
+		// The usual case. m.Root matters if only one domain's directory is mounted there.
 		belowMount := strings.TrimPrefix(d.Path, strings.TrimSuffix(m.Path, "/"))
 		l.domain, l.resource = split(strings.TrimSuffix(m.Root, "/") + belowMount)
 	} else if m != nil || !mounts.Listed(d.Mount) {
+		// The path is not below its mount point, or the mount was removed while in use (umount -l).
 		l.domain, l.resource = v.unmounted(d)
 	}
 	if d.Info.Place() {

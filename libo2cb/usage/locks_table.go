@@ -10,6 +10,13 @@ import (
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
 )
 
+// This file combines the open files and the waiting threads of all processes into the holders and waiters of each
+// lock.
+//
+// A process takes a lock in two steps. Opening its file gets the lock for this node, and flock(2) on that file
+// excludes the other processes of this node. So a process can wait for another node in open(2), or for a local
+// process in flock(2).
+
 // lockTable holds the locks of a node, by domain and name.
 type lockTable map[string]map[string]*lockState
 
@@ -23,9 +30,9 @@ type lockState struct {
 type lockUse struct {
 	pid     int
 	command string
-	open    LockLevel
-	flocked LockLevel // empty when none has one
-	cached  bool      // it has released the lock
+	open    LockLevel // the level at which it has opened the file
+	flocked LockLevel // the level of its flock(2); empty if it has none
+	cached  bool      // it has released the lock on all these descriptors, and only keeps them open for reuse
 }
 
 // domain returns the locks of a domain. It adds the domain if it is missing.
@@ -72,6 +79,7 @@ func (t lockTable) requestedBy(pid int) (found *lockState) {
 func (s *lockState) add(pid int, command string, l lock) {
 	at := slices.IndexFunc(s.uses, func(u lockUse) bool { return u.pid == pid })
 	if at < 0 {
+		// cached starts as true, and stays so only if every descriptor is cached.
 		s.uses = append(s.uses, lockUse{pid: pid, command: command, cached: true})
 		at = len(s.uses) - 1
 	}
@@ -81,6 +89,7 @@ func (s *lockState) add(pid int, command string, l lock) {
 	u.cached = u.cached && l.cached
 }
 
+// higher returns the higher of two levels. The order is: empty, shared, exclusive.
 func higher(a, b LockLevel) LockLevel {
 	if b == ExclusiveLock {
 		return b
@@ -101,23 +110,24 @@ func (u lockUse) blockedBy(all []lockUse) bool {
 // addWaiting assigns the processes that wait in the kernel to their locks, and returns those whose lock is unknown.
 // A thread in open(2) has no descriptor yet, so the lock is inferred from the process's request or from its gate.
 func (t lockTable) addWaiting(all []Waiter) []LockWaiter {
-	left, seen := []LockWaiter{}, map[int]bool{}
+	unknown, seen := []LockWaiter{}, map[int]bool{}
 	for _, w := range all {
 		if seen[w.PID] { // a process can have thousands of waiting threads
 			continue
 		}
 		seen[w.PID] = true
 		waiter := LockWaiter{PID: w.PID, Command: w.Command, Kernel: true}
-		to := &left
+		list := &unknown // where the waiter belongs
 		if s := t.requestedBy(w.PID); s != nil {
+			// The process is listed already, for its request. The new entry replaces that one.
 			s.waiters = slices.DeleteFunc(s.waiters, func(w LockWaiter) bool { return w.PID == waiter.PID })
-			to = &s.waiters
+			list = &s.waiters
 		} else if s := t.behindGate(w.PID); s != nil {
-			to = &s.waiters
+			list = &s.waiters
 		}
-		*to = append(*to, waiter)
+		*list = append(*list, waiter)
 	}
-	return left
+	return unknown
 }
 
 // ticket is a helper lock of a queue, and the process that has it open.
@@ -126,14 +136,18 @@ type ticket struct {
 	waiter LockWaiter
 }
 
-// addTickets gives the waiters their places in the queues. With an earlier version of libo2dlm, the process of a
-// request that has timed out has only its ticket, and becomes a waiter here. It takes and returns the waiters
-// whose lock is not known.
+// addTickets sets the field Queue of each waiter that has a ticket. unknown are the processes that wait in the
+// kernel for a lock that is not known. A ticket can reveal that lock, and addTickets returns the waiters that remain
+// unknown.
+//
+// With an earlier version of libo2dlm, the process of a request that has timed out has only its ticket. Such a
+// process becomes a waiter here.
 func (t lockTable) addTickets(tickets []ticket, unknown []LockWaiter) []LockWaiter {
 	if len(tickets) == 0 {
 		return unknown
 	}
-	before, queues := slices.Clone(unknown), map[[2]string]*lockState{}
+	// queues finds a lock by its domain and the name of its queue.
+	inKernel, queues := slices.Clone(unknown), map[[2]string]*lockState{}
 	for domain, locks := range t {
 		for name, s := range locks {
 			queues[[2]string{domain, dlmfs.Queue(name)}] = s
@@ -141,17 +155,21 @@ func (t lockTable) addTickets(tickets []ticket, unknown []LockWaiter) []LockWait
 	}
 	for _, k := range tickets {
 		same := func(w LockWaiter) bool { return w.PID == k.waiter.PID }
-		to, s := &unknown, queues[[2]string{k.domain, dlmfs.QueueOf(k.resource)}]
+		// s is the lock whose queue the ticket belongs to, or nil if this node has no file of that lock. The process
+		// is listed as a waiter of s, or else among the unknown ones.
+		list, s := &unknown, queues[[2]string{k.domain, dlmfs.QueueOf(k.resource)}]
 		if s != nil {
-			to = &s.waiters
+			list = &s.waiters
 			unknown = slices.DeleteFunc(unknown, func(w LockWaiter) bool { return same(w) && w.Queue == "" })
 		}
-		if !slices.ContainsFunc(*to, same) {
-			*to = append(*to, k.waiter)
+		if !slices.ContainsFunc(*list, same) {
+			*list = append(*list, k.waiter)
 		}
-		w := &(*to)[slices.IndexFunc(*to, same)]
-		w.Kernel = w.Kernel || slices.ContainsFunc(before, same)
-		// Only slots have the longest name. A process that has its slot waits in the kernel until it is first.
+		w := &(*list)[slices.IndexFunc(*list, same)]
+		w.Kernel = w.Kernel || slices.ContainsFunc(inKernel, same)
+		// Decide whether the process is first in the queue. A "slot" is the helper lock that holds a place in the
+		// queue, and only slots have names of the maximum length. A process with a slot waits in the kernel until it
+		// is first. So it is first if it does not wait in the kernel, or if it has advanced to the lock's gate.
 		holdsGate := func() bool { return s != nil && t.behindGate(w.PID) == s }
 		if len(k.resource) == dlmfs.MaxName && (!w.Kernel || holdsGate()) {
 			w.Queue = queueFirst
@@ -188,6 +206,8 @@ func (t lockTable) report(domain string) LockDomain {
 	return d
 }
 
+// report returns the holders and waiters of the lock. A process that has the file open counts as a waiter if the
+// flock(2) of another process blocks it.
 func (s *lockState) report(name string) LockResource {
 	l := LockResource{
 		Name:    name,

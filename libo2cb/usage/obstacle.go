@@ -21,7 +21,7 @@ type Obstacle struct {
 
 // MarshalJSON encodes the fix as "fix" and, for compatibility with the first release, as "mend".
 func (o Obstacle) MarshalJSON() ([]byte, error) {
-	type fields Obstacle
+	type fields Obstacle // the same fields without this method, which would call itself
 	return json.Marshal(struct {
 		fields
 		Fix string `json:"fix"`
@@ -84,7 +84,7 @@ func overlays(all, volumes []procfs.Mount) (found []Obstacle) {
 	return found
 }
 
-// layers returns the directories of an overlay.
+// layers returns the directories of an overlay, from mount options such as lowerdir=/a:/b and lowerdir+=/c.
 func layers(overlay procfs.Mount) (paths []string) {
 	for _, option := range overlay.Options {
 		name, value, _ := strings.Cut(option, "=")

@@ -54,6 +54,7 @@ func (v *View) Mounted(ctx context.Context) ([]Mount, error) {
 	return clustered(all), nil
 }
 
+// clustered returns the mounts of the OCFS2 volumes that need the cluster. See [View.Mounted].
 func clustered(all *procfs.Mounts) (volumes []procfs.Mount) {
 	for _, m := range all.Kept {
 		if m.Type == volumeType && !slices.Contains(m.Options, "heartbeat=none") {
@@ -65,15 +66,15 @@ func clustered(all *procfs.Mounts) (volumes []procfs.Mount) {
 
 // primary returns the mounts to report: all in this process's namespace, and the first mount of each volume that is
 // mounted only elsewhere. The rest are usually propagated copies, which an unmount removes too (mount_namespaces(7)).
-func primary(volumes []procfs.Mount) (first []procfs.Mount) {
+func primary(volumes []procfs.Mount) (primaries []procfs.Mount) {
 	known := map[string]bool{}
 	for _, v := range volumes {
 		if v.Namespace == "" || !known[v.Device] {
-			first = append(first, v)
+			primaries = append(primaries, v)
 		}
 		known[v.Device] = true
 	}
-	return first
+	return primaries
 }
 
 // volumes returns the mounted volumes that need the cluster, with the users that
@@ -82,17 +83,17 @@ func primary(volumes []procfs.Mount) (first []procfs.Mount) {
 // It compares mount IDs and reads nothing on a volume, because that could hang.
 func (v *View) volumes(ctx context.Context, all *procfs.Mounts) ([]Volume, error) {
 	mounts := clustered(all)
-	first := primary(mounts)
-	if len(first) == 0 {
+	primaries := primary(mounts)
+	if len(primaries) == 0 {
 		return nil, nil
 	}
-	volumes := make([]Volume, len(first))
-	for i, f := range first {
+	volumes := make([]Volume, len(primaries))
+	for i, f := range primaries {
 		volumes[i] = Volume{Mount: stack.Mount{Source: f.Source, Target: f.Target, Type: f.Type}, Namespace: f.PID}
 	}
-	scan := useScan{View: v, all: all, mounts: mounts, late: map[uint32]int{}}
+	scan := useScan{View: v, all: all, mounts: mounts, timeouts: map[uint32]int{}}
 	err := v.proc.Programs(ctx, func(p procfs.Program) {
-		for i, words := range assign(scan.uses(ctx, p), first) {
+		for i, words := range assign(scan.uses(ctx, p), primaries) {
 			user := VolumeUser{PID: p.PID, Command: procfs.Command(v.proc.Process(p.PID)), Uses: words}
 			volumes[i].Users = append(volumes[i].Users, user)
 		}
@@ -104,11 +105,11 @@ func (v *View) volumes(ctx context.Context, all *procfs.Mounts) ([]Volume, error
 type use struct {
 	mount  int
 	device string
-	word   string
+	word   string // one of the descriptions in VolumeUser.Uses
 }
 
-// assign groups the uses of a process by primary mount. The keys of the result are indices of first.
-func assign(uses []use, first []procfs.Mount) map[int][]string {
+// assign groups the uses of a process by volume. It returns the descriptions of the uses, by index in primaries.
+func assign(uses []use, primaries []procfs.Mount) map[int][]string {
 	words := map[int][]string{}
 	program := "" // the device of the executable, whose mapping is not worth listing
 	for _, u := range uses {
@@ -117,9 +118,11 @@ func assign(uses []use, first []procfs.Mount) map[int][]string {
 		} else if u.word == "mapped file" && u.device == program {
 			continue
 		}
-		i := slices.IndexFunc(first, func(m procfs.Mount) bool { return m.ID == u.mount })
+		// Prefer the mount through which the process uses the volume. If that is not a primary one, match the
+		// device.
+		i := slices.IndexFunc(primaries, func(m procfs.Mount) bool { return m.ID == u.mount })
 		if i < 0 {
-			i = slices.IndexFunc(first, func(m procfs.Mount) bool { return m.Device == u.device })
+			i = slices.IndexFunc(primaries, func(m procfs.Mount) bool { return m.Device == u.device })
 		}
 		if i >= 0 && !slices.Contains(words[i], u.word) {
 			words[i] = append(words[i], u.word)
@@ -131,14 +134,14 @@ func assign(uses []use, first []procfs.Mount) map[int][]string {
 // useScan is one search for the processes that use volumes.
 type useScan struct {
 	*View
-	all    *procfs.Mounts
-	mounts []procfs.Mount // of the volumes
-	late   map[uint32]int // by user ID, how many reads of mappings have timed out
+	all      *procfs.Mounts
+	mounts   []procfs.Mount // of the volumes
+	timeouts map[uint32]int // by user ID, how many reads of mappings have timed out
 }
 
 // uses returns how a process uses the volumes. It omits files that are closed during the scan.
 func (l *useScan) uses(ctx context.Context, p procfs.Program) (uses []use) {
-	on := func(id int, word string) {
+	addUse := func(id int, word string) {
 		if m := l.all.ByID(id); m != nil && m.Type == volumeType {
 			uses = append(uses, use{mount: id, device: m.Device, word: word})
 		}
@@ -151,10 +154,10 @@ func (l *useScan) uses(ctx context.Context, p procfs.Program) (uses []use) {
 			continue
 		}
 		if id, err := procfs.MountOf(link); err == nil {
-			on(id, place.word)
+			addUse(id, place.word)
 		}
 	}
-	p.Descriptors(func(d procfs.Descriptor) { on(d.Mount, "open file") })
+	p.Descriptors(func(d procfs.Descriptor) { addUse(d.Mount, "open file") })
 	for _, device := range l.mapped(ctx, p.Dir) {
 		uses = append(uses, use{device: device, word: "mapped file"})
 	}
@@ -172,23 +175,23 @@ func onAny(path, namespace string, mounts []procfs.Mount) bool {
 // Reading the mappings of a process blocks while the process changes them. That can hang, and any user can prolong it.
 const (
 	mapsTimeout = time.Second
-	maxLate     = 3 // timeouts after which the other processes of a user are skipped
+	maxTimeouts = 3 // timeouts after which the other processes of a user are skipped
 )
 
-// errMaps is the error after mapsTimeout.
-var errMaps = errors.New("the mappings change")
+// errMapsTimeout means that reading the mappings of a process took longer than mapsTimeout.
+var errMapsTimeout = errors.New("the mappings change")
 
 // mapped returns the devices from which a process has mapped files, or nil if its mappings cannot be read.
 func (l *useScan) mapped(ctx context.Context, dir string) []string {
 	var owner unix.Stat_t
-	if unix.Stat(dir, &owner) != nil || l.late[owner.Uid] >= maxLate {
+	if unix.Stat(dir, &owner) != nil || l.timeouts[owner.Uid] >= maxTimeouts {
 		return nil
 	}
-	devices, err := patience.Do(ctx, mapsTimeout, errMaps, func() ([]string, error) {
+	devices, err := patience.Do(ctx, mapsTimeout, errMapsTimeout, func() ([]string, error) {
 		return procfs.MappedDevices(dir)
 	})
-	if errors.Is(err, errMaps) {
-		l.late[owner.Uid]++
+	if errors.Is(err, errMapsTimeout) {
+		l.timeouts[owner.Uid]++
 	}
 	return devices
 }

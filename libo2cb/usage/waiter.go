@@ -48,6 +48,8 @@ func (v *View) Waiters(ctx context.Context) ([]Waiter, error) {
 	return found, err
 }
 
+// waitsForLock reports whether the thread with this directory in /proc is in uninterruptible sleep (state D) while
+// it opens a lock file.
 func waitsForLock(dir string) bool {
 	s, err := procfs.ReadStat(dir)
 	if err != nil || s.State != "D" {
@@ -58,6 +60,7 @@ func waitsForLock(dir string) bool {
 }
 
 // Still returns the waiters that appear in both lists and have not woken up in between.
+// A thread that has woken up has another value of Sleeps, so it no longer compares equal.
 func Still(before, now []Waiter) (same []Waiter) {
 	for _, w := range now {
 		if slices.Contains(before, w) {

@@ -14,14 +14,19 @@ import (
 	"time"
 )
 
+// This file checks a node's file against its agent. The other nodes recover a node's locks and journal once it
+// counts as off, so a false "off" would corrupt data. The check refuses the agents and parameters that are known to
+// cause one.
+
 // checked is the result of a successful check: all that is needed to call the agent.
 type checked struct {
-	program string
-	lines   []parameter       // those that the agent gets, with the names that it declares
+	program string            // the path of the agent
+	lines   []parameter       // the parameters that the agent gets, with the names that it declares
 	values  map[string]string // by key, with the agent's defaults
 }
 
-// input returns the parameters for one outlet, as the agent reads them.
+// input returns the parameters for one outlet, as the agent reads them. withDelay says whether to include the
+// parameter delay.
 func (c *checked) input(plug string, withDelay bool) (input string) {
 	for _, p := range c.lines {
 		if p.key == "plug" {
@@ -68,6 +73,7 @@ func (d *Device) check(ctx context.Context) (*checked, error) {
 	if err != nil {
 		return nil, d.withKnownProblems(err)
 	}
+	// A link must not make a refused agent acceptable under another name.
 	if target, err := filepath.EvalSymlinks(program); err == nil && refusedAgent(filepath.Base(target)) != "" {
 		return nil, d.refuse(refusedAgent(filepath.Base(target)))
 	}
@@ -105,6 +111,8 @@ func (d *Device) withKnownProblems(err error) error {
 
 const useStorageFencing = "storage fencing replaces it: remove the file, and type on every node: o2cb_ctl configure --storage-fencing"
 
+// refuse returns the error for an agent that cannot prove that a node is off. why continues a sentence that begins
+// with the agent's name.
 func (d *Device) refuse(why string) error {
 	fix := "use the agent of a hypervisor, a cloud, a power strip or a management controller"
 	if oneOf(d.name(), "fence_scsi fence_mpath fence_nvme fence_sbd") {
@@ -153,6 +161,7 @@ func (d *Device) match(program string, m *metadata) (*checked, error) {
 	c := &checked{program: program, values: map[string]string{}}
 	given := map[string]parameter{}
 	var problems problemList
+	// First check each parameter that the file sets.
 	for _, p := range d.parameters {
 		declaration := m.find(p.name)
 		if declaration == nil {
@@ -168,7 +177,9 @@ func (d *Device) match(program string, m *metadata) (*checked, error) {
 			problems.add(d.errorAt(p, "%v", err))
 		}
 		given[p.key], c.values[p.key] = p, p.value
-		// Most agents only test whether a flag is present: for them missing_as_off=0 and ssl_insecure=0 mean yes.
+		// Most agents only test whether a flag is present: for them missing_as_off=0 and ssl_insecure=0 mean yes. So
+		// a flag that is set to off is not passed at all, unless its default is on. A parameter that refusedValue
+		// rejects with the value 1 counts as a flag, whatever its declared type.
 		_, dangerous := refusedValue(p.key, "1")
 		isFlag := declaration.Content.Type == "boolean" || dangerous != ""
 		omit := isFlag && isOff(p.value) && !isSet(declaration.Content.Default)
@@ -176,6 +187,7 @@ func (d *Device) match(program string, m *metadata) (*checked, error) {
 			c.lines = append(c.lines, p)
 		}
 	}
+	// Then check each parameter that the agent declares: its default must be safe, and a required one must be set.
 	for i := range m.Parameters {
 		p := &m.Parameters[i]
 		key := m.key(p)
@@ -183,10 +195,13 @@ func (d *Device) match(program string, m *metadata) (*checked, error) {
 		why, fix := refusedValue(key, p.Content.Default)
 		switch {
 		case key == "action":
+			// Each call sets the action, so its default does not matter.
 		case p.Content.Default != "" && why != "" && key != "method": // a flag that cannot be switched off
 			return nil, d.refuse("sets " + key + " by default")
 		case isGiven:
+			// The file overrides the default, and its value was checked above.
 		case p.Content.Default != "" && why != "":
+			// Only method gets here. The file can override it with a safe value.
 			problems.add(fmt.Errorf("%s: the default of %s is %s=%s, and %s; %s",
 				d.Path, d.name(), key, p.Content.Default, why, fix))
 		case p.Content.Default != "":
@@ -202,6 +217,8 @@ func (d *Device) match(program string, m *metadata) (*checked, error) {
 	return c, nil
 }
 
+// checkParameter refuses an unsafe value, and a line on which a second name=value follows the first. It looks for
+// the latter only in public parameters, because a password can contain anything.
 func (m *metadata) checkParameter(p parameter) error {
 	if why, fix := refusedValue(p.key, p.value); why != "" {
 		return errors.New(why + "; " + fix)
@@ -222,6 +239,7 @@ func (d *Device) checkAddress(m *metadata, given map[string]parameter) error {
 	plug, hasPlug := given["plug"]
 	switch {
 	case m.find("port_as_ip") == nil, hasPlug && isOn(given["port_as_ip"].value):
+		// This is another kind of agent, or the plug serves as the address.
 	case given["ip"].value == "" && given["target"].value == "":
 		return d.missing("ip")
 	case hasPlug && m.ignoresPlug():
@@ -235,7 +253,8 @@ func (d *Device) missing(name string) error {
 	return fmt.Errorf("%s: %s needs a line %s=VALUE; see man %[2]s", d.Path, d.name(), name)
 }
 
-// unknownName does not repeat the name, which may be a password. An agent would only warn, and use its default.
+// unknownName returns the error for a parameter that the agent does not declare. The agent itself would only warn,
+// and use its default. The error does not repeat the name, which may be a password.
 func (d *Device) unknownName(m *metadata, p parameter) error {
 	if strings.HasPrefix(p.key, "pcmk_") {
 		return d.errorAt(p, "names that begin with pcmk_ are for Pacemaker; remove the line%s", m.replacement(p.key))
@@ -324,6 +343,7 @@ func refusedValue(key, value string) (why, fix string) {
 	case key == "vmtype" && strings.EqualFold(value, "lxc"):
 		return "stopping a container does not stop the kernel that has mounted the volumes", "name a virtual machine"
 	case isOff(value):
+		// All cases below are flags, which are harmless if they are off.
 	case key == "missing_as_off":
 		return "with missing_as_off, a machine that the device does not find counts as off", remove
 	case key == "network_fencing":

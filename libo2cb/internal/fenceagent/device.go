@@ -7,6 +7,11 @@
 // No error of this package contains a password.
 //
 // Do not use it to decide whether a node should be switched off, or to declare it dead: package fence does both.
+//
+// A fence agent is a program that controls one kind of fence device: a power strip, a hypervisor or a machine's
+// management controller. It reads an action and its parameters from standard input, as name=value lines. The
+// parameter "plug" names the outlet or virtual machine to switch. A parameter's "key" is its name in the form in
+// which names are compared: see keyOf.
 package fenceagent
 
 import (
@@ -30,7 +35,7 @@ type Device struct {
 
 	root       string
 	parameters []parameter
-	checked    atomic.Pointer[checked]
+	checked    atomic.Pointer[checked] // the result of the last Check; nil unless that has passed
 }
 
 // String returns the agent and the file, so that printing a Device shows no password.
@@ -56,15 +61,18 @@ func (d *Device) Off(ctx context.Context) error { return d.set(ctx, "off") }
 // If only some outlets are off, it switches those on.
 func (d *Device) On(ctx context.Context) error { return d.set(ctx, "on") }
 
+// set runs the action "off" or "on" for each outlet, and then makes sure that the device reports that state.
 func (d *Device) set(ctx context.Context, action string) error {
 	confirmed, state := false, strings.ToUpper(action)
 	err := d.eachOutlet(func(c *checked, plug string, i int) error {
+		// The parameter delay applies only to the first outlet.
 		r, err := d.run(ctx, c, action, c.input(plug, i == 0), c.limit(action))
 		if err != nil {
 			return err
 		}
-		// The agents' library prints this after it has read the state, and a second call would delay the failover.
-		// Several outlets are read again, because they must be off at the same time.
+		// The agents' common library prints these lines after it has read the state back. For a single outlet that
+		// is proof enough, and a second call would delay the failover. With several outlets, confirmed ends as false
+		// and all are read again, because they must be off at the same time.
 		reported := r.stdout.hasLine("Success: Powered "+state) || r.stdout.hasLine("Success: Already "+state)
 		confirmed = i == 0 && reported
 		return nil
@@ -141,6 +149,7 @@ func (d *Device) SameTarget(other *Device) bool {
 func (d *Device) target() (device map[string]string, plugs []string) {
 	device = d.values()
 	if isOn(device["port_as_ip"]) && device["plug"] != "" {
+		// With port_as_ip, the parameter plug holds the device's address.
 		device["ip"], device["plug"] = device["plug"], ""
 	}
 	plugs = splitPlugs(device)

@@ -22,6 +22,9 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
+// This file reads a node's fence file: one line agent=NAME, and the agent's parameters as name=value lines. The file
+// can contain passwords, so errors name a line by its number and do not quote it.
+
 // Dir has one file for each node that can be switched off. The file has the node's name.
 const Dir = "/etc/ocfs2/fence"
 
@@ -39,16 +42,18 @@ func Load(root, node string) (*Device, error) {
 		return nil, fmt.Errorf("find the root directory: %v", err) // not ErrNotExist
 	}
 	path := rootpath.Join(root, Dir, node)
-	saved, refused := readPrivate(root, path)
-	if refused != nil && saved == "" {
-		return nil, refused
+	// A file that others can read yields both its text and an error. It is still parsed, so that one message can
+	// report all its problems.
+	saved, readErr := readPrivate(root, path)
+	if readErr != nil && saved == "" {
+		return nil, readErr
 	}
 	d, err := parse(path, saved)
 	switch {
-	case refused != nil && err != nil:
-		return nil, fmt.Errorf("%w; %w", refused, err)
-	case refused != nil:
-		return nil, d.withKnownProblems(refused)
+	case readErr != nil && err != nil:
+		return nil, fmt.Errorf("%w; %w", readErr, err)
+	case readErr != nil:
+		return nil, d.withKnownProblems(readErr)
 	case err != nil:
 		return nil, err
 	}
@@ -80,8 +85,9 @@ func (d *Device) programs() (paths []string) {
 	return paths
 }
 
-// Untrusted returns an error if another user can change the file or a program, also through a folder above them. The
-// other methods refuse only an unsafe file, fence folder or agent: a node that cannot be fenced blocks the cluster.
+// Untrusted returns an error if another user can change the file or one of its programs, directly or through any
+// folder above them. The other methods are more lenient: they refuse only if the file, the fence folder or the agent
+// itself is unsafe. That is because a node that cannot be fenced blocks the cluster.
 func (d *Device) Untrusted() error {
 	for _, path := range append(d.programs(), d.Path) {
 		if err := trust.CheckBelow(d.root, path); err != nil {
@@ -105,7 +111,7 @@ func readPrivate(root, path string) (string, error) {
 		return "", err
 	}
 	defer file.Close()
-	var exposed error
+	var exposed error // set if users other than the owner have access to the file
 	info, err := file.Stat()
 	switch {
 	case err != nil:
@@ -150,9 +156,9 @@ func lines(saved string) []string {
 // parse reads the text of a node's file.
 func parse(path, saved string) (*Device, error) {
 	d := &Device{Path: path}
-	seen := map[string]int{}
+	seen := map[string]int{} // the number of the first line with each key
 	var problems problemList
-	mayNameAgent := false
+	mayNameAgent := false // a line sets the agent, or is so damaged that it might
 	for i, line := range lines(saved) {
 		p, err := parseLine(line)
 		p.line = i + 1
@@ -163,13 +169,14 @@ func parse(path, saved string) (*Device, error) {
 		case err != nil:
 			problems.add(d.errorAt(p, "%v", err))
 			continue
-		case p.name == "":
+		case p.name == "": // a comment or an empty line
 			continue
 		case seen[p.key] != 0:
 			problems.add(d.duplicate(p, seen[p.key]))
 		case p.key == "action":
 			problems.add(d.errorAt(p, "the file must not choose the action, because a reboot does not prove that the node is off; remove the line"))
 		case p.key != "agent":
+			// An ordinary parameter. All cases below are about the line agent=NAME.
 			d.parameters = append(d.parameters, p)
 		case strings.HasSuffix(p.value, "external/sbd"):
 			problems.add(d.errorAt(p, "sbd does not work here; %s", useStorageFencing))
@@ -217,8 +224,9 @@ func (d *Device) errorAt(p parameter, format string, args ...any) error {
 	return fmt.Errorf("%s:%d: %s", d.Path, p.line, fmt.Sprintf(format, args...))
 }
 
-// duplicate returns the error for a repeated parameter. The lines may describe a second power strip: without them,
-// the first strip would report a running machine as off.
+// duplicate returns the error for a parameter that the line numbered first has set already. A repeated agent, ip or
+// plug may describe a second power strip, so the error does not advise removing it. Without those lines, the first
+// strip would report a running machine as off.
 func (d *Device) duplicate(p parameter, first int) error {
 	fix := "remove one of the two lines"
 	if oneOf(p.key, "agent ip plug") {
@@ -228,7 +236,8 @@ func (d *Device) duplicate(p parameter, first int) error {
 	return d.errorAt(p, "line %d sets the same parameter; %s", first, fix)
 }
 
-// parseLine returns no name for a comment or an empty line. Its errors do not quote the line.
+// parseLine parses one line of a file. For a comment or an empty line, it returns a parameter without a name. Its
+// errors do not quote the line.
 func parseLine(line string) (parameter, error) {
 	if plain := strings.TrimSpace(textfile.PlainBlanks(line)); plain == "" || plain[0] == '#' {
 		return parameter{}, nil
@@ -303,7 +312,9 @@ func inputLine(name, value string) string {
 // validName matches the name of a parameter or of an agent.
 var validName = lazy.Regexp(`^[\w.-]+$`)
 
-// isAgent requires the usual prefix: with agent=poweroff, the request for metadata would switch this machine off.
+// isAgent reports whether a value is a name or a clean absolute path that can be an agent. The name must begin with
+// fence_. Without that rule, agent=poweroff would switch this machine off as soon as the agent is asked for its
+// metadata.
 func isAgent(value string) bool {
 	name := value
 	if filepath.IsAbs(value) && value == filepath.Clean(value) {

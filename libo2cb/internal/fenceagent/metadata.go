@@ -15,6 +15,8 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
+// This file reads the XML that an agent prints for the action "metadata", and compares the names of parameters.
+
 // metadata is how an agent describes itself.
 type metadata struct {
 	XMLName    xml.Name   `xml:"resource-agent"`
@@ -51,7 +53,7 @@ func parseMetadata(text string) (*metadata, error) {
 	return m, decoder.Decode(m)
 }
 
-// refusal says why an agent with this metadata gives no proof, or returns "".
+// refusal says why an agent with this metadata cannot prove that a node is off, or returns "" if it can.
 func (m *metadata) refusal() string {
 	if why := refusedAgent(m.Name); why != "" {
 		return why
@@ -73,15 +75,18 @@ func (m *metadata) refusal() string {
 	return ""
 }
 
-// ignoresPlug reports whether the agent is that of a management controller. Two other agents have port_as_ip too.
+// ignoresPlug reports whether the agent is that of a management controller, which serves one machine and so ignores
+// the parameter plug. Such agents declare port_as_ip. Two others declare it too, but do use the plug.
 func (m *metadata) ignoresPlug() bool {
 	return m.find("port_as_ip") != nil && !oneOf(m.Name, "fence_powerman fence_vmware")
 }
 
+// isSet reports whether an attribute of the metadata is present, and is not a word for "off".
 func isSet(attribute string) bool { return attribute != "" && !isOff(attribute) }
 
 // find returns the declaration of a name, or nil. It prefers the exact name to another spelling or an alias.
 func (m *metadata) find(name string) *declared {
+	// strings.Clone leaves a name unchanged, so the first round compares exact names.
 	for _, form := range []func(string) string{strings.Clone, spelling, keyOf} {
 		if i := slices.IndexFunc(m.Parameters, func(p declared) bool { return form(p.Name) == form(name) }); i >= 0 {
 			return &m.Parameters[i]
@@ -151,6 +156,7 @@ var currentNames = map[string]string{
 // keyOf returns the current name of a parameter.
 func keyOf(name string) string { return cmp.Or(currentNames[spelling(name)], spelling(name)) }
 
+// oneOf reports whether key is in words, a list separated by white space.
 func oneOf(key, words string) bool { return slices.Contains(strings.Fields(words), key) }
 
 // isTuning reports whether a parameter only says how to talk to the device, and is no secret.

@@ -24,14 +24,20 @@ import (
 	"github.com/o2cb-go/o2cb/internal/trust"
 )
 
+// This file runs a fence agent as a child process, and interprets its exit status and output.
+
 // result is what an agent has answered.
 type result struct {
 	off            bool // the answer to the action status
 	stdout, stderr output
 }
 
-// accept reports whether an exit status is a valid answer. For the action status, 2 means "off". A shell or an
-// interpreter that cannot run the agent also exits with 2, but complains.
+// accept reports whether an agent's exit status is a valid answer, and sets r.off.
+//
+// Status 0 means success, and for the action "status" it means that the machine is on. For that action, 2 means
+// "off". But a shell or an interpreter that cannot run the agent also exits with 2, and taking that for "off" would
+// declare a running node dead. So 2 counts only if the agent has printed "Status: OFF", or if it has printed neither
+// an error nor "Status: ON". Status 0 together with "Status: OFF" is a contradiction, and is not accepted.
 func (r *result) accept(action string, status int) bool {
 	saysOff := action == "status" && r.stdout.hasLine("Status: OFF")
 	uncontradicted := len(r.stderr.text) == 0 && !r.stdout.hasLine("Status: ON")
@@ -62,6 +68,7 @@ func (d *Device) run(ctx context.Context, c *checked, action, input string, limi
 	select {
 	case err = <-done:
 	case <-ctx.Done():
+		// The end of ctx kills the agent. Wait a little for it to exit.
 		select {
 		case err = <-done:
 		case <-time.After(killGrace):
@@ -139,7 +146,7 @@ func dropPriority(pid int, urgent bool) {
 // output keeps the beginning of what an agent prints.
 type output struct {
 	text []byte
-	full bool
+	full bool // maxOutput was reached, and further output is dropped
 }
 
 // Write implements io.Writer. It drops a line that does not fit: half of a password would not be recognised.
@@ -161,6 +168,8 @@ func (o *output) hasLine(want string) bool {
 
 // errorDetail returns a colon and the line of the output that most likely has the cause, without secrets, or "".
 func (d *Device) errorDetail(r *result) string {
+	// Take the last meaningful line of standard error, or else of standard output. Secrets are removed before the
+	// line is changed or shortened, because they would not be recognized afterwards.
 	for _, o := range []*output{&r.stderr, &r.stdout} {
 		for _, line := range slices.Backward(strings.Split(d.scrub(string(o.text)), "\n")) {
 			if _, message, found := strings.Cut(line, " ERROR: "); found { // after the time

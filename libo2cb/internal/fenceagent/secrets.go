@@ -35,6 +35,7 @@ func Redact(saved string) string {
 		p, err := parseLine(line)
 		switch key := p.key; {
 		case strings.TrimSpace(line) == "":
+			// An empty line stays empty.
 		case err != nil:
 			fmt.Fprintf(&out, "# (left out: %v)", err)
 		case p.name == "":
@@ -43,6 +44,7 @@ func Redact(saved string) string {
 			out.WriteString(p.name + "=" + p.value)
 		case isPublic(key) || oneOf(key, `username password password_script community snmp_priv_passwd hexadecimal_kg
 			access_key secret_key apikey token api_token ssh_options command_prompt`):
+			// The name is a known one and may be shown, but the value may not.
 			out.WriteString(p.name + "=" + hidden)
 		default: // a password on a line of its own can look like a name
 			out.WriteString("# (another parameter left out)")
@@ -61,13 +63,15 @@ func (d *Device) scrub(text string) string {
 		if isPublic(key) || !isCredential(key) && len(value) < 4 {
 			continue
 		}
+		// An agent may print the value as it is, in a URL, in a quoted string, quoted for a shell, or in the header
+		// of HTTP basic authentication.
 		escaped := strings.ReplaceAll(value, `\`, `\\`)
 		secrets = append(secrets, value, strings.TrimSpace(value), url.QueryEscape(value), url.PathEscape(value),
 			escaped, strings.ReplaceAll(escaped, `'`, `\'`), strings.ReplaceAll(escaped, `"`, `\"`),
 			strings.ReplaceAll(value, `'`, `'"'"'`),
 			base64.StdEncoding.EncodeToString([]byte(values["username"]+":"+value)))
 	}
-	slices.SortFunc(secrets, func(a, b string) int { return len(b) - len(a) }) // one may be part of another
+	slices.SortFunc(secrets, func(a, b string) int { return len(b) - len(a) }) // longest first, because one may contain another
 	var pairs []string
 	for _, secret := range secrets {
 		if secret != "" {

@@ -2,6 +2,10 @@
 
 // Package hbblock is the format of a heartbeat block: struct o2hb_disk_heartbeat_block in
 // fs/ocfs2/cluster/ocfs2_heartbeat.h, and the note that a fence adds.
+//
+// Each node has one block on a shared disk, and shows that it is alive by rewriting it with a new sequence number.
+// The generation identifies one run of its heartbeat, and is 0 after that has ended. A node that has fenced another
+// one ends the heartbeat in its place, and leaves a note in the block.
 package hbblock
 
 import (
@@ -35,11 +39,11 @@ var order = binary.LittleEndian
 
 // Note says which node has ended a heartbeat, when and why.
 type Note struct {
-	By         int
-	Time       int64
-	Generation uint64
-	Cause      uint8
-	Drill      uint64
+	By         int    // the number of the node that wrote the note
+	Time       int64  // by that node's clock, in seconds since 1970
+	Generation uint64 // the generation that was ended; never 0
+	Cause      uint8  // a volume.Cause
+	Drill      uint64 // see volume.Fence
 }
 
 // CRC returns the checksum of a block: the kernel's crc32_le(0, block) over the whole block with a
@@ -60,6 +64,7 @@ func Valid(block []byte) bool { return CRC(block) == order.Uint32(block[Checksum
 func ReadNote(block []byte) Note {
 	ended := order.Uint64(block[noteGeneration:])
 	hasNote := bytes.HasPrefix(block[noteMagic:], []byte(magic)) && ended != 0
+	// A note counts only in a valid block whose heartbeat has ended.
 	if !hasNote || order.Uint64(block[Generation:]) != 0 || !Valid(block) {
 		return Note{}
 	}
@@ -83,8 +88,9 @@ func End(block []byte, n Note) {
 	Stop(block)
 }
 
-// Clear is like Stop, for a heartbeat that a crash of this node has left. It also erases the dead time, which the kernel
-// always writes, and ignores if it is zero. So the crash stays visible.
+// Clear is like Stop, for the block that this node has left behind in a crash. It also sets the dead time to zero.
+// The kernel always writes a dead time, so readers can still tell the crash from an unmount. The kernel ignores a
+// dead time of zero.
 func Clear(block []byte) {
 	order.PutUint32(block[DeadMillis:], 0)
 	Stop(block)

@@ -4,6 +4,8 @@
 //
 // A record has the whole block. Each heartbeat changes a block, and each start draws a random generation
 // (o2hb_region_dev_store in fs/ocfs2/cluster/heartbeat.c). So an outdated record matches nothing.
+//
+// A region is the area of a volume in which each node writes its heartbeat block. Its name is the volume's UUID.
 package hbrecord
 
 import (
@@ -35,24 +37,26 @@ const (
 // Record is a block, and how long it was seen not to change.
 type Record struct {
 	Block  volume.Slot
-	Silent time.Duration
-	Source string `json:",omitempty"` // see FindSource
+	Silent time.Duration // how long the block was seen not to change
+	Source string        `json:",omitempty"` // the region of which this one is a copy, or ""; see FindSource
 
 	region string // set by load
 }
 
-// Store is a directory with at most one record for each region and node.
+// Store is the path of a directory with at most one record for each region and node. Each record is a JSON file with
+// the name REGION.NODE.
 type Store string
 
-// Ended has the expired heartbeats of other nodes. It survives a reboot.
+// Ended returns the store for the expired heartbeats of other nodes. It survives a reboot.
 func Ended(root string) Store { return Store(rootpath.Join(root, "var/lib/clinit/ended-heartbeats")) }
 
-// Started has a block of each heartbeat that this boot has started. It must not survive a reboot, because a clone of the
-// machine would then take the heartbeats of its original for its own.
+// Started returns the store that has one block of each heartbeat that this node has started since it booted. That
+// store must not survive a reboot, because a clone of the machine would then mistake the original's heartbeats for
+// its own.
 func Started(root string) Store { return Store(rootpath.Join(root, "run/o2cb-fence/started")) }
 
-// Device is an open disk, with the root of the machine whose records apply to it. It passes that root through
-// admission.Watch, whose released signature has none.
+// Device is an open disk, together with the root directory of the machine whose records apply to it. It exists to
+// pass that root through admission.Watch, whose released signature has no parameter for it.
 type Device struct {
 	io.ReaderAt
 	Root string
@@ -73,7 +77,7 @@ func (s Store) Save(region string, r Record, running ...cluster.Region) error {
 
 func suffix(node int) string { return fmt.Sprintf(".%d", node) }
 
-// prune makes room for one record.
+// prune makes room for one record. Of the records of regions that are not running, it keeps the newest maxRecords-1.
 func (s Store) prune(running []cluster.Region) {
 	entries, _ := os.ReadDir(string(s))
 	var files []fs.FileInfo

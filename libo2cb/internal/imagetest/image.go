@@ -90,6 +90,7 @@ func BeatIn(tb testing.TB, path string, a cluster.Area, slots ...volume.Slot) {
 // o2hb_disk_heartbeat_block with crc32_le(0, …) over all of it. lib/crc32.c.
 func Block(s volume.Slot, size int) []byte {
 	b := make([]byte, size)
+	// The offsets are those of hb_seq, hb_node, hb_generation and hb_dead_ms. The checksum, hb_cksum, is at 0x0c.
 	binary.LittleEndian.PutUint64(b[0x00:], s.Sequence)
 	b[0x08] = byte(s.Node)
 	binary.LittleEndian.PutUint64(b[0x10:], s.Generation)
@@ -98,7 +99,7 @@ func Block(s volume.Slot, size int) []byte {
 	for _, c := range b {
 		crc ^= uint32(c)
 		for range 8 {
-			crc = crc>>1 ^ 0xedb88320*(crc&1)
+			crc = crc>>1 ^ 0xedb88320*(crc&1) // the polynomial of CRC-32, bit-reversed
 		}
 	}
 	binary.LittleEndian.PutUint32(b[0x0c:], crc)

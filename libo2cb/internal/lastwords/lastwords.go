@@ -14,17 +14,18 @@ import (
 )
 
 const (
-	parameter = "sys/module/printk/parameters/always_kmsg_dump" // Y or N
+	parameter = "sys/module/printk/parameters/always_kmsg_dump" // Y: record the messages at every reset; N: only at a panic
 	backend   = "sys/module/pstore/parameters/backend"
 
 	// mark exists if Keep has changed the parameter. It contains the ID of that boot.
 	mark = "run/o2cb/always_kmsg_dump"
 )
 
-// Keep enables recording for all resets, unless it is already enabled.
+// Keep enables recording for all resets. It does nothing if recording is enabled already, or if the kernel lacks the
+// parameter. It leaves a mark, so that Restore undoes only a change that Keep has made.
 func Keep(root string) error {
-	now, err := smallfile.ReadIfThere(rootpath.Join(root, parameter))
-	if now != "N" || err != nil {
+	value, err := smallfile.ReadIfThere(rootpath.Join(root, parameter))
+	if value != "N" || err != nil {
 		return err
 	}
 	boot, err := smallfile.ReadIfThere(filepath.Join(root, smallfile.BootID))
@@ -43,15 +44,16 @@ func Keep(root string) error {
 
 // Restore undoes Keep. An ordinary reboot is then not recorded, because the UEFI store wears out.
 func Restore(root string) error {
-	changed, err := smallfile.ReadIfThere(rootpath.Join(root, mark))
-	if changed == "" || err != nil {
+	markText, err := smallfile.ReadIfThere(rootpath.Join(root, mark))
+	if markText == "" || err != nil {
 		return err
 	}
 	boot, err := smallfile.ReadIfThere(filepath.Join(root, smallfile.BootID))
 	if err != nil {
 		return err
 	}
-	if changed == strings.TrimSpace("boot "+boot) {
+	// A mark from an earlier boot says nothing about the current value, and is only removed.
+	if markText == strings.TrimSpace("boot "+boot) {
 		if err := smallfile.Set(rootpath.Join(root, parameter), "N"); err != nil {
 			return err
 		}

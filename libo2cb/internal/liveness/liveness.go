@@ -4,6 +4,11 @@
 // when a node has written a heartbeat. Its users decide what a silence means.
 //
 // It touches neither disk nor clock. All times are from the reader's monotonic clock.
+//
+// A region is an area of a shared disk in which each node has one block. A node shows that it is alive by rewriting
+// its block, and each such write is a heartbeat. A "reading" is one read of the whole area. The block's generation
+// is a random number that the node draws when it starts to write heartbeats, and is 0 after they have ended. The
+// dead time is how long a block may stay unchanged before its node counts as dead.
 package liveness
 
 import (
@@ -41,7 +46,7 @@ type Block struct {
 // Beating reports whether the node was seen to write the block, and the heartbeat has not ended.
 func (b Block) Beating() bool { return b.Seen && b.Generation != 0 }
 
-// Fenced reports whether another node has ended the heartbeat.
+// Fenced reports whether another node has ended the heartbeat, by writing a note into the block.
 func (b Block) Fenced() bool { return b.Fence != volume.Fence{} }
 
 // Stopped reports whether the node has ended the heartbeat itself, as it does at an unmount.
@@ -66,22 +71,27 @@ func (r *Region) Observe(me int, slots []volume.Slot, began, ended time.Time) {
 		b, known := r.Blocks[s.Number]
 		switch {
 		case known && s == b.last:
+			// The block has not changed since the last reading.
 			continue
 		case !s.Valid || s.Node != s.Number:
+			// The content is damaged, or names the wrong writer. Keep the last valid content.
 			b.Number, b.Damaged = s.Number, ended
 			if !known {
 				b.Changed = ended
 			}
 		case s != b.Slot:
+			// The content is valid and new. It counts as Seen only if an earlier reading had this block too.
 			if s.Generation != b.Generation {
 				b.Started = ended
 			}
 			b = Block{Slot: s, Changed: ended, Prior: prior, Alive: b.Alive, Started: b.Started, Seen: known}
 			if b.Beating() {
+				// The previous reading did not show this heartbeat, so it was written after that reading began.
 				b.Alive = prior
 			}
 			if s.Number == me && b.Beating() {
-				keep := 2*int(s.DeadTime/Interval) + 8 // see BeatsSince
+				// Remember enough of our own heartbeats to cover twice the dead time, with a margin. See BeatsSince.
+				keep := 2*int(s.DeadTime/Interval) + 8
 				r.own = append(r.own[max(len(r.own)-keep, 0):], ended)
 			}
 		}
@@ -98,8 +108,9 @@ func (r *Region) OwnBeat() time.Time {
 	return r.own[len(r.own)-1]
 }
 
-// BeatsSince returns how many heartbeats of this node were read after a time. The kernel measures a silence in the same
-// way, so it does not grow during a stall of the disk or a pause of this node. The count stops above twice the dead time.
+// BeatsSince returns how many heartbeats of this node were read after a time. The kernel measures another node's
+// silence in the same way. Unlike a clock, this count does not grow while the disk stalls or this node is paused. It
+// stops growing a little above twice the dead time.
 func (r *Region) BeatsSince(t time.Time) int {
 	if i := slices.IndexFunc(r.own, t.Before); i >= 0 {
 		return len(r.own) - i

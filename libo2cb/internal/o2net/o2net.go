@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // Package o2net finds the connections of the kernel's node manager in the list of TCP connections.
+//
+// The node manager is the part of the kernel that keeps one TCP connection to each other node of the cluster. The
+// kernel owns these sockets, so this package recognizes them by their addresses and ports.
 package o2net
 
 import (
@@ -21,6 +24,7 @@ import (
 // Established is the state of a connection in the kernel's list. include/net/tcp_states.h.
 const Established = 1
 
+// listening is the state TCP_LISTEN, from the same file.
 const listening = 10
 
 // List returns the TCP connections of process 1, which is in the node manager's network namespace.
@@ -67,6 +71,7 @@ type Socket struct {
 // Sockets returns the connections to other nodes. It adds the listener if a node would connect to it.
 func Sockets(c *cluster.Cluster) ([]Socket, error) { return find(c, 1<<Established|1<<listening) }
 
+// find returns the node manager's sockets. states is a bit mask with the bit 1<<state for each wanted state.
 func find(c *cluster.Cluster, states uint32) (found []Socket, err error) {
 	for p := range linkPorts(c) {
 		query := sockdiag.Query{
@@ -113,9 +118,12 @@ func linkPorts(c *cluster.Cluster) map[ports]bool {
 	for _, n := range c.Nodes {
 		switch {
 		case own == nil || n.Local || n.Port == 0:
+			// No connection is expected: this node is not in the cluster, or n is this node, or n has no port.
 		case n.Number < own.Number:
+			// This node connects to n.
 			all[ports{remote: n.Port}] = true
 		default:
+			// n connects to this node.
 			all[ports{local: own.Port}] = true
 		}
 	}

@@ -9,6 +9,9 @@ import (
 	"unsafe"
 )
 
+// This file sends the NVMe commands for which the kernel's IOC_PR requests do not suffice: reading the keys,
+// checking the capabilities, and removing this machine's key. The other commands are in path.go.
+
 // nvmeRequest is struct nvme_passthru_cmd of include/uapi/linux/nvme_ioctl.h.
 type nvmeRequest struct {
 	opcode, flags              uint8
@@ -16,11 +19,12 @@ type nvmeRequest struct {
 	namespace, word2, word3    uint32
 	metadata, data             uint64
 	metadataLength, dataLength uint32
-	words                      [6]uint32 // 10 to 15
+	words                      [6]uint32 // the command's dwords 10 to 15, which hold its parameters
 	timeout, result            uint32
 }
 
 const (
+	// NVME_IOCTL_ID, NVME_IOCTL_ADMIN_CMD and NVME_IOCTL_IO_CMD. 72 is the size of nvmeRequest.
 	iocNVMeID    = iocNone | 'N'<<8 | 0x40
 	iocNVMeAdmin = iocRead | iocWrite | 72<<16 | 'N'<<8 | 0x41
 	iocNVMeIO    = iocRead | iocWrite | 72<<16 | 'N'<<8 | 0x43
@@ -32,7 +36,7 @@ const (
 	nvmeRegister       = 0x0d
 	nvmeReport         = 0x0e
 	nvmeUnregister     = 1 // an action of nvmeRegister
-	nvmeAllRegistrants = 5
+	nvmeAllRegistrants = 5 // the type "write exclusive, all registrants"
 
 	nvmeStatusMask    = 0x7ff
 	nvmeInvalidOpcode = 0x01
@@ -66,19 +70,22 @@ func nvmeCommand(fd int, request uintptr, opcode uint8, data []byte, words [6]ui
 	return nil
 }
 
-// unregisterNVMe does what IOC_PR cannot. That only replaces the key with 0, and the machine can still write.
+// unregisterNVMe removes this machine's registration. IOC_PR cannot do that: it only replaces the key with 0, and
+// the machine can still write.
 func unregisterNVMe(fd int, key uint64) error {
 	keys := make([]byte, 16) // the current one, and a new one that is not used
 	binary.LittleEndian.PutUint64(keys, key)
 	return nvmeCommand(fd, iocNVMeIO, nvmeRegister, keys, [6]uint32{nvmeUnregister})
 }
 
-// readNVMe tries both forms of the report. A disk accepts only the one that fits the length of its
-// hosts' identifiers: 128 bits over a network, and often 64 on PCI.
+// readNVMe reads the reservation and the keys. It tries both forms of the report, because a disk accepts only the
+// one that fits the length of its hosts' identifiers: 128 bits over a network, and often 64 on PCI. For each form it
+// tries a small buffer first, and a large one if the list does not fit.
 func readNVMe(fd int) (state State, err error) {
 	for _, extended := range []uint32{1, 0} {
 		for _, room := range []int{nvmePage, nvmeLongestPage} {
 			report := make([]byte, room)
+			// The parameters are the length in dwords minus one, and 1 for the extended form.
 			if err = nvmeCommand(fd, iocNVMeIO, nvmeReport, report, [6]uint32{uint32(room/4 - 1), extended}); err != nil {
 				break
 			}
@@ -92,14 +99,15 @@ func readNVMe(fd int) (state State, err error) {
 
 // parseNVMe reads the answer to Reservation Report. It never returns a partial list of keys.
 func parseNVMe(report []byte, extended bool) (State, error) {
-	size, keyOffset := 24, 16 // of the header and of each entry
+	// The report is a header and one entry for each host, all of the same size. keyOffset is within an entry.
+	size, keyOffset := 24, 16
 	if extended {
 		size, keyOffset = 64, 8
 	}
 	if len(report) < size {
 		return State{}, errTruncated
 	}
-	kind, hosts := report[4], int(binary.LittleEndian.Uint16(report[5:]))
+	kind, hosts := report[4], int(binary.LittleEndian.Uint16(report[5:])) // kind is the type of the reservation, or 0 for none
 	if len(report) < size*(1+hosts) {
 		return State{}, errTruncated
 	}
@@ -110,6 +118,7 @@ func parseNVMe(report []byte, extended bool) (State, error) {
 	return state, nil
 }
 
+// checkNVMe fails unless the namespace supports the required type of reservation.
 func checkNVMe(fd int) error {
 	const capabilities = 31 // RESCAP in the answer to Identify Namespace
 	answer := make([]byte, nvmePage)

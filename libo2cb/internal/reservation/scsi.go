@@ -9,20 +9,23 @@ import (
 	"unsafe"
 )
 
+// This file reads the keys, the reservation and the capabilities of a SCSI disk, with the ioctl SG_IO. The commands
+// that change them are in path.go. A "generation" is a counter that the disk increments when its keys change.
+
 // PERSISTENT RESERVE IN, in SCSI Primary Commands (SPC-4).
 const (
-	scsiReserveIn       = 0x5e
-	scsiReadKeys        = 0
+	scsiReserveIn       = 0x5e // the operation code
+	scsiReadKeys        = 0    // a service action, like the next two
 	scsiReadReservation = 1
 	scsiCapabilities    = 2
-	scsiAllRegistrants  = 7
+	scsiAllRegistrants  = 7 // the type "write exclusive, all registrants"
 
 	scsiCheckCondition = 0x02 // a status
 	scsiConflict       = 0x18 // a status
 	scsiIllegalRequest = 5    // a sense key
 	scsiUnitAttention  = 6    // a sense key
 
-	scsiHeader = 8 // the generation and the length of the rest
+	scsiHeader = 8 // bytes: four for the generation, and four for the length of the rest
 	// scsiUsualAnswer has room for 63 keys. A longer answer takes a second command.
 	scsiUsualAnswer   = 512
 	scsiLongestAnswer = 0xfff8
@@ -51,10 +54,12 @@ const (
 	sgTimeout = 30000
 )
 
-// reserveIn sends the command, and returns the answer.
+// reserveIn sends PERSISTENT RESERVE IN with a service action, and returns an answer of at most room bytes. It
+// repeats the command after a unit attention (see attempts).
 func reserveIn(fd int, action byte, room int) ([]byte, error) {
 	for attempt := 1; ; attempt++ {
 		data, sense := make([]byte, room), make([]byte, 32)
+		// Bytes 7 and 8 of the command are the room for the answer.
 		command := []byte{scsiReserveIn, action, 0, 0, 0, 0, 0, byte(room >> 8), byte(room), 0}
 		r := &sgRequest{interfaceID: 'S', direction: sgFromDevice, timeout: sgTimeout,
 			command: &command[0], commandLength: uint8(len(command)),
@@ -65,6 +70,7 @@ func reserveIn(fd int, action byte, room int) ([]byte, error) {
 		}
 		switch key := senseKey(sense); {
 		case r.status == 0 && r.hostStatus == 0 && r.driverStatus == 0:
+			// Success. residual is the number of bytes that the disk has not filled.
 			return data[:room-min(room, max(0, int(r.residual)))], nil
 		case key == scsiIllegalRequest:
 			return nil, fmt.Errorf("the disk has %w", ErrUnsupported)
@@ -75,6 +81,7 @@ func reserveIn(fd int, action byte, room int) ([]byte, error) {
 	}
 }
 
+// senseKey returns the class of an error from the sense data, which has one of two formats.
 func senseKey(sense []byte) byte {
 	if sense[0]&0x7e == 0x72 { // the descriptor format
 		return sense[1] & 0xf
@@ -87,6 +94,8 @@ var (
 	errChanged   = errors.New("the keys change while they are read")
 )
 
+// readSCSI reads the reservation and the keys. That takes two commands, so it tries again if the keys have changed
+// in between. It also tries again, with more room, if the list of keys was cut off.
 func readSCSI(fd int) (state State, err error) {
 	room := scsiUsualAnswer
 	for range attempts {
@@ -114,11 +123,12 @@ func parseSCSI(reservation, keys []byte) (State, error) {
 		return State{}, errTruncated
 	}
 	if binary.BigEndian.Uint32(reservation) != binary.BigEndian.Uint32(keys) {
+		// The generations differ, so the two answers do not describe the same moment.
 		return State{}, errChanged
 	}
-	const typeOffset = 21
+	const typeOffset = 21 // the low four bits of this byte are the type of the reservation
 	state := State{Reserved: binary.BigEndian.Uint32(reservation[4:]) != 0}
-	length := uint64(binary.BigEndian.Uint32(keys[4:]))
+	length := uint64(binary.BigEndian.Uint32(keys[4:])) // of the list, in which each key has 8 bytes
 	keysTruncated := length%8 != 0 || length > uint64(len(keys)-scsiHeader)
 	typeMissing := state.Reserved && len(reservation) <= typeOffset
 	if keysTruncated || typeMissing {
@@ -131,6 +141,8 @@ func parseSCSI(reservation, keys []byte) (State, error) {
 	return state, nil
 }
 
+// checkSCSI asks for the disk's capabilities. It fails unless the disk supports the required type of reservation,
+// and can keep its keys through a loss of power. A disk that does not list its types is assumed to have that type.
 func checkSCSI(fd int) error {
 	const (
 		persistent    = 0x01 // byte 2, PTPL_C

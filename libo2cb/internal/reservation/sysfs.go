@@ -19,6 +19,8 @@ import (
 // any part of the device is not on a disk of SCSI, NVMe or clnbd.
 func Below(root, name string) ([]*Disk, error) {
 	var disks []*Disk
+	// descend follows a device down to its whole disks: from a partition to its disk, and from a device of the
+	// device mapper to its parts. multipathMap is the map that was passed on the way, or "".
 	var descend func(name string, multipathMap blockdev.Device) error
 	descend = func(name string, multipathMap blockdev.Device) error {
 		d := blockdev.ByName(root, name)
@@ -62,6 +64,7 @@ func pathOf(root string, d blockdev.Device) (p path, id string, err error) {
 	if !k.nvme && !d.Has("device/scsi_disk") {
 		return p, "", fmt.Errorf("%s has %w: it is neither a SCSI nor an NVMe disk", name, ErrUnsupported)
 	}
+	// SCSI has the first of these attributes, and NVMe the second.
 	id = d.Attribute("device/wwid") + d.Attribute("wwid")
 	if id == "" {
 		return p, "", fmt.Errorf("%w on %s: it has no WWID", ErrUnsupported, name)
@@ -69,6 +72,7 @@ func pathOf(root string, d blockdev.Device) (p path, id string, err error) {
 	if k.node, err = volume.Node(root, name); err != nil {
 		k.node = filepath.Join(root, "dev", name) // udev may not have made it yet
 	}
+	// A device that is removed and added again can keep its name, but its directory in sysfs gets a new inode.
 	pathID := fmt.Sprintf("%s:%d", name, info.Sys().(*syscall.Stat_t).Ino)
 	return path{name: name, id: pathID, scsi: !k.nvme, commands: k}, id, nil
 }
@@ -99,6 +103,7 @@ func addPath(disks *[]*Disk, root string, d, multipathMap blockdev.Device) error
 // volumes, or else the disk itself. A reservation applies to all of them.
 func (d *Disk) Contents() []string {
 	var names []string
+	// climb follows a device up to the devices that have nothing on top of them.
 	var climb func(name string)
 	climb = func(name string) {
 		at := blockdev.ByName(d.root, name)

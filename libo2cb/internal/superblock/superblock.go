@@ -2,14 +2,15 @@
 
 // Package superblock shortens the replay of a dead node's journal by up to 12 seconds.
 //
-// A replay needs two cluster locks: that of the superblock, and then that of the dead node's journal. The
-// node that last mounted or recovered the volume still caches the first one exclusively. So it requests the
-// second one before the lock manager has recovered, and the kernel lets such a request for a new lock sleep
-// for 12 seconds (docs/kernel-faults.md, fault 13). A node without the exclusive lock waits for the superblock
-// instead, and that wait ends with the lock manager's recovery.
+// A replay needs two cluster locks: first the lock of the volume's superblock, and then the lock of the dead node's
+// journal. The node that last mounted or recovered the volume still caches the superblock's lock exclusively. That
+// node therefore requests the journal's lock at once, before the lock manager has recovered. The kernel lets such a
+// request for a new lock sleep for 12 seconds (docs/kernel-faults.md, fault 13). A node without the exclusive lock
+// waits for the superblock's lock instead, and that wait ends with the lock manager's recovery.
 //
-// [Demote] requests the superblock's lock in shared mode through dlmfs, and releases it at once. The node that
-// caches it then converts it down. That is an ordinary request, and it changes nothing on the disk.
+// [Demote] makes sure that no node has the exclusive lock. It requests the superblock's lock in shared mode through
+// dlmfs, the kernel's file system for cluster locks, and releases it at once. The node that caches the lock then
+// converts it down. That is an ordinary request, and it changes nothing on the disk.
 package superblock
 
 import (
@@ -35,7 +36,7 @@ import (
 const lockName = "S000000000000000000000200000000"
 
 const (
-	jobName   = "o2cb-superblock"
+	jobName   = "o2cb-superblock" // the name under which this program runs again as the child process
 	dlmfsType = "ocfs2_dlmfs"
 )
 
@@ -47,6 +48,7 @@ type Mount struct {
 	Global bool   // the heartbeat is global, so an unmount does not stop it
 }
 
+// exists reports whether the volume is still mounted. A later mount of the same volume has another inode.
 func (m Mount) exists() bool {
 	info, err := os.Stat(m.Folder)
 	return err == nil && uint64(info.Sys().(*syscall.Stat_t).Ino) == m.Inode
@@ -68,8 +70,10 @@ func Demote(m Mount) error {
 	return err
 }
 
+// kinds are the errors that errors.Is still recognizes after they have passed from the child to the parent.
 var kinds = []error{errors.ErrUnsupported}
 
+// init makes this program run demote if it is started as the child process.
 func init() {
 	reexec.Serve(jobName, kinds, func(args []string) (none struct{}, err error) {
 		if len(args) != 4 {
@@ -92,6 +96,7 @@ func demote(m Mount) error {
 	if !m.Global {
 		release, err := holdHeartbeat(m.UUID)
 		if err != nil {
+			// If the volume was unmounted in the meantime, there is nothing to do.
 			if !m.exists() {
 				return nil
 			}
@@ -111,6 +116,7 @@ func demote(m Mount) error {
 	if err := dlmfs.Retry(func() error { return unix.Mkdirat(root, m.UUID, 0o700) }); err != nil {
 		return fmt.Errorf("join the lock domain %s: %w", m.UUID, err)
 	}
+	// This runs before the deferred close of root, which unmounts the dlmfs.
 	defer time.Sleep(workerTime)
 	err = request(root, m.UUID+"/"+lockName)
 	return errors.Join(err, os.NewSyscallError("rmdir", unix.Unlinkat(root, m.UUID, unix.AT_REMOVEDIR)))
@@ -132,9 +138,11 @@ func request(root int, path string) error {
 	return nil
 }
 
-// privateDLMFS returns the root of a new dlmfs that is attached nowhere. Unlike a folder in /dlm, one in there
-// ends with this process, even if that is killed. It also cannot collide with the folder that fsck.ocfs2 and
-// tunefs.ocfs2 make, and a join that waits does not block the readers of /dlm.
+// privateDLMFS returns a descriptor of the root of a new dlmfs that has no mount point. That has three advantages
+// over /dlm:
+//   - The domain's folder disappears with this process, even if the process is killed.
+//   - The folder cannot collide with the one that fsck.ocfs2 and tunefs.ocfs2 make.
+//   - A join that waits does not block the readers of /dlm.
 func privateDLMFS() (root int, err error) {
 	config, err := unix.Fsopen(dlmfsType, unix.FSOPEN_CLOEXEC)
 	if err == unix.ENOSYS {
@@ -163,7 +171,7 @@ const mutexLimit = time.Minute
 // takes the region's mutex (see reference.go in package heartbeat), and umount waits for it. A descriptor of
 // the mount would make umount fail instead.
 func holdHeartbeat(region string) (release func(), err error) {
-	const mutex = 0
+	const mutex = 0 // the number of the mutex within the region's set of semaphores
 	id, err := semaphore.Find(kept.SetKey(region))
 	trusted := false
 	if err == nil {
@@ -173,6 +181,7 @@ func holdHeartbeat(region string) (release func(), err error) {
 		err = errors.New("another user can change them")
 	}
 	if err == nil {
+		// Take the mutex: wait until it is 0, and add 1 in the same atomic operation.
 		err = semaphore.Do(id, mutexLimit,
 			semaphore.Change{Number: mutex, By: 0, Flags: semaphore.Undo},
 			semaphore.Change{Number: mutex, By: 1, Flags: semaphore.Undo})

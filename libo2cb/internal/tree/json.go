@@ -36,7 +36,7 @@ func parseJSON(text string) (*Node, error) {
 	return root, nil
 }
 
-// next returns where the next token starts.
+// next returns the offset at which the next token starts. The decoder's own offset is the end of the previous token.
 func (r *jsonReader) next() int {
 	offset := int(r.InputOffset())
 	rest := r.text[offset:]
@@ -64,6 +64,7 @@ func oneLine(err error) string {
 	return strconv.QuoteToGraphic(err.Error())
 }
 
+// value reads one value with all that it contains. depth is the number of levels that may still be nested.
 func (r *jsonReader) value(depth int) (*Node, error) {
 	n := &Node{offset: r.next()}
 	if depth == 0 {
@@ -90,6 +91,7 @@ func (r *jsonReader) value(depth int) (*Node, error) {
 	return n, nil
 }
 
+// object reads the members of an object into n, and the closing brace. The opening brace has been read.
 func (r *jsonReader) object(n *Node, depth int) error {
 	n.Table = map[string]*Node{}
 	for r.More() {
@@ -103,7 +105,7 @@ func (r *jsonReader) object(n *Node, depth int) error {
 		if err != nil {
 			return err
 		}
-		v.offset = at
+		v.offset = at // a finding about a member points to its key
 		if n.Table[key] != nil {
 			return &syntaxError{
 				offset: at,
@@ -118,6 +120,7 @@ func (r *jsonReader) object(n *Node, depth int) error {
 	return err
 }
 
+// array reads the elements of an array into n, and the closing bracket. The opening bracket has been read.
 func (r *jsonReader) array(n *Node, depth int) error {
 	n.List = []*Node{}
 	for r.More() {

@@ -12,6 +12,10 @@ import (
 	"github.com/BurntSushi/toml"
 )
 
+// A library decodes the TOML, but does not say where each value is. So a keyScanner reads the text a second time,
+// and records the offset of each key under its "path", such as ."clusters"[0]."name". The two results are then
+// merged into a tree.
+
 func parseTOML(text string) (*Node, error) {
 	if at, deep := (&keyScanner{text: text}).tooDeep(); deep {
 		return nil, &syntaxError{at, CodeSyntax, fmt.Sprintf("values or keys nested more than %d deep", maxDepth)}
@@ -57,6 +61,7 @@ func (p *keyScanner) tree(path string, value any) *Node {
 	return n
 }
 
+// element and index return the part of a path for a key of a table, and for a position in a list.
 func element(key string) string { return "." + strconv.Quote(key) }
 func index(i int) string        { return fmt.Sprintf("[%d]", i) }
 
@@ -64,14 +69,15 @@ func index(i int) string        { return fmt.Sprintf("[%d]", i) }
 // its methods expect a text that the library has accepted.
 type keyScanner struct {
 	text    string
-	at      int
+	at      int            // the offset of the next byte to scan
 	offsets map[string]int // by path, such as ."clusters"[0]."name"
 	tables  map[string]int // how many tables an array of tables has so far
 }
 
 // document scans the whole text.
 func (p *keyScanner) document() {
-	base := ""
+	base := "" // the path of the table that the last header has opened
+	// Each round scans a header [[array]], a header [table], or an assignment. skip consumes its text if it matches.
 	for p.blank(); p.at < len(p.text); p.blank() {
 		start := p.at
 		switch {
@@ -97,7 +103,7 @@ func (p *keyScanner) document() {
 // tooDeep finds brackets or dotted keys that are nested too deeply. The library's time grows with the cube of the depth.
 // This scan agrees with the library up to the first syntax error, where the library stops.
 func (p *keyScanner) tooDeep() (offset int, deep bool) {
-	brackets, parts := 0, 0
+	brackets, parts := 0, 0 // the open brackets, and the dots in the current key
 	for p.at < len(p.text) {
 		switch p.text[p.at] {
 		case '"', '\'':
@@ -145,12 +151,14 @@ func (p *keyScanner) resolve(keys []string) string {
 	return path
 }
 
+// note records the offset of a path, unless an earlier mention has recorded one.
 func (p *keyScanner) note(path string, offset int) {
 	if _, there := p.offsets[path]; !there {
 		p.offsets[path] = offset
 	}
 }
 
+// assignment scans "key = value" within the table at the path base.
 func (p *keyScanner) assignment(base string) {
 	start := p.at
 	for _, key := range p.keys() {
@@ -226,7 +234,7 @@ func unquote(word string) string {
 	return word
 }
 
-// quoted skips a quoted string.
+// quoted skips a string in single, double or triple quotes. Only double quotes allow escapes with a backslash.
 func (p *keyScanner) quoted() {
 	quote := p.text[p.at : p.at+1]
 	end := quote
@@ -247,8 +255,10 @@ func (p *keyScanner) quoted() {
 	p.at = len(p.text)
 }
 
+// peek reports whether the text continues with what.
 func (p *keyScanner) peek(what string) bool { return strings.HasPrefix(p.text[p.at:], what) }
 
+// skip is like peek, but also advances past what if it matches.
 func (p *keyScanner) skip(what string) bool {
 	if !p.peek(what) {
 		return false
@@ -266,11 +276,13 @@ func (p *keyScanner) blank() {
 	}
 }
 
+// over advances past all characters that are in set.
 func (p *keyScanner) over(set string) {
 	rest := p.text[p.at:]
 	p.at += len(rest) - len(strings.TrimLeft(rest, set))
 }
 
+// until advances to the next character that is in set, or to the end of the text.
 func (p *keyScanner) until(set string) {
 	if n := strings.IndexAny(p.text[p.at:], set); n >= 0 {
 		p.at += n

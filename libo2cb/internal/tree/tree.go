@@ -2,6 +2,10 @@
 
 // Package tree parses TOML or JSON. Each value records its position, so that a problem with it can
 // be reported as a finding at that position.
+//
+// A finding is an error or a warning with a position and a suggested fix. The parser is lenient about "forms": ways
+// of writing that people and editors use but programs do not, such as a number in quotes. It accepts them, and
+// [Reader.ReportForms] warns of them.
 package tree
 
 import (
@@ -28,11 +32,11 @@ const (
 
 // Node is one value of a text.
 type Node struct {
-	Value any // string, int64 or another scalar; nil for a table or a list
-	Table map[string]*Node
-	List  []*Node
+	Value any              // string, int64 or another scalar; nil for a table or a list
+	Table map[string]*Node // not nil for a table (a JSON object), even an empty one
+	List  []*Node          // not nil for a list, even an empty one; all three fields are nil for JSON's null
 
-	offset int      // of its key, or of itself in a list
+	offset int      // the position in the text, in bytes: that of its key, or its own if it is in a list
 	keys   []string // of the table, in a fixed order
 }
 
@@ -81,7 +85,7 @@ func parse(text string) (*Node, error) {
 // Reader reads the values of one text and collects findings about them.
 type Reader struct {
 	Findings cluster.Findings
-	Bad      map[*Node]bool // nodes that were already reported, which the rules can skip
+	Bad      map[*Node]bool // nodes that have a finding already, so that the caller's checks can skip them
 
 	file  string
 	lines []int // the offset of each line
@@ -120,14 +124,15 @@ func Fault(code cluster.Code, found, expected, fix string) cluster.Violation {
 	return cluster.Violation{Code: code, Severity: cluster.SeverityError, Found: found, Expected: expected, Mend: fix}
 }
 
-// Add adds a finding at a node.
+// Add adds a finding at a node, and marks the node as Bad.
 func (r *Reader) Add(n *Node, v cluster.Violation) {
 	line, column := r.place(n)
 	r.Findings = append(r.Findings, v.At(r.file, line, column))
 	r.Bad[n] = true
 }
 
-// Report adds a rule's finding at a node, unless the node is already marked as Bad.
+// Report adds a finding at a node, unless the node is already marked as Bad. Only an error that is not Permissible
+// marks the node, so that a lesser finding does not hide a later error.
 func (r *Reader) Report(n *Node, v cluster.Violation) {
 	if !r.Bad[n] {
 		r.Add(n, v)
@@ -169,7 +174,7 @@ func (r *Reader) Note(n *Node, form string) {
 	r.forms.Note(line, column, form)
 }
 
-// ReportForms adds one warning for each such form.
+// ReportForms adds one warning for each unusual form that Read or Note has recorded.
 func (r *Reader) ReportForms(expected, fix string) {
 	for _, f := range r.forms {
 		v := cluster.Violation{
@@ -219,7 +224,8 @@ func (r *Reader) respelled(n *Node, key string, known []string) bool {
 	return true
 }
 
-// List returns the elements of a list, which may be missing.
+// List returns the elements of the list under a key of the table n. It returns nil if the key is missing. If the
+// value has another type, it also adds a finding.
 func (r *Reader) List(n *Node, key string) []*Node {
 	l := n.Table[key]
 	if l == nil {
