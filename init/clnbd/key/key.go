@@ -148,7 +148,7 @@ func (k *Key) classify(all []*x509.Certificate) error {
 	// A self-signed certificate is a trusted authority, even if it is the machine's own. All others are
 	// intermediates.
 	for i, c := range all {
-		if bytes.Equal(c.RawSubject, c.RawIssuer) && c.CheckSignature(c.SignatureAlgorithm, c.RawTBSCertificate, c.Signature) == nil {
+		if isSelfSigned(c) {
 			k.trusted = append(k.trusted, c)
 		} else if i != own {
 			k.own.Certificate = append(k.own.Certificate, c.Raw)
@@ -159,6 +159,12 @@ func (k *Key) classify(all []*x509.Certificate) error {
 		return errors.New("there is no certificate of an authority: add the one that has signed the machines' certificates")
 	}
 	return nil
+}
+
+// isSelfSigned reports whether a certificate names itself as its issuer, and is signed with its own key.
+func isSelfSigned(c *x509.Certificate) bool {
+	return bytes.Equal(c.RawSubject, c.RawIssuer) &&
+		c.CheckSignature(c.SignatureAlgorithm, c.RawTBSCertificate, c.Signature) == nil
 }
 
 func encode(c *x509.Certificate) []byte {

@@ -39,11 +39,14 @@ const (
 	maxIgnored = 16        // change_cipher_spec records; a server needs one
 )
 
+// messageHeader is the size in bytes of a handshake message's type and length.
+const messageHeader = 4
+
 // readMessage returns the body of the server's next message, which has to be of the given type.
 func (s *session) readMessage(kind byte) ([]byte, error) {
 	// Read until the message is complete. Stop early if its header is unacceptable, which the checks below report.
-	for len(s.pending) < 4 || len(s.pending) < 4+bodyLength(s.pending) {
-		if len(s.pending) >= 4 && (s.pending[0] != kind || bodyLength(s.pending) > maxMessage) {
+	for len(s.pending) < messageHeader || len(s.pending) < messageHeader+bodyLength(s.pending) {
+		if len(s.pending) >= messageHeader && (s.pending[0] != kind || bodyLength(s.pending) > maxMessage) {
 			break
 		}
 		fragment, err := s.readFragment()
@@ -58,10 +61,10 @@ func (s *session) readMessage(kind byte) ([]byte, error) {
 	if bodyLength(s.pending) > maxMessage {
 		return nil, violated(decodeError, "its message %d has %d bytes", kind, bodyLength(s.pending))
 	}
-	m := s.pending[:4+bodyLength(s.pending)]
+	m := s.pending[:messageHeader+bodyLength(s.pending)]
 	s.pending = s.pending[len(m):]
 	s.transcript.Write(m)
-	return m[4:], nil
+	return m[messageHeader:], nil
 }
 
 // checkRecordBoundary checks that the last message has ended its record, as it must before the keys change (5.1).

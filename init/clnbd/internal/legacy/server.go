@@ -225,7 +225,9 @@ func parseConf(conf string, current config.Server) (config.Server, bool) {
 	line.Listen = nil
 	// Earlier versions wrote one of these two wildcard values for a line without --listen. Take them literally only
 	// if the current line has that option.
-	if listen := settings["listenaddr"]; len(current.Listen) > 0 || listen != "0.0.0.0" && listen != "::, 0.0.0.0" {
+	listen := settings["listenaddr"]
+	isWildcard := listen == "0.0.0.0" || listen == "::, 0.0.0.0"
+	if len(current.Listen) > 0 || !isWildcard {
 		for word := range strings.SplitSeq(listen, ", ") {
 			address, err := netip.ParseAddr(word)
 			if err != nil {

@@ -83,8 +83,10 @@ func (c *conn) transmit() error {
 		if c.start(j) {
 			held = append(held, j)
 		}
-		// Replies wait for more, to share a system call. The next request must not wait for their memory.
-		if len(held) >= connReserve/cost(copyLimit) || size > copyLimit || !smallReadFollows(in) {
+		// Hold the replies back while small reads follow, so that they share a system call. The batch stays
+		// within connReserve, because the next request must not wait for the memory of held replies.
+		batchIsFull := len(held) >= connReserve/cost(copyLimit) || size > copyLimit
+		if batchIsFull || !smallReadFollows(in) {
 			c.reply(held...)
 			held = held[:0]
 		}
@@ -256,9 +258,12 @@ const largeRequest = 128 << 10
 func (c *conn) start(j *job) (finished bool) {
 	disk := c.server.config.Disk
 	switch {
-	case j.code != 0, j.command == cmdRead && j.length < largeRequest && disk.readCached(j.data, int64(j.offset)):
+	case j.code != 0: // the request is refused
 		return true
 	case j.command == cmdRead:
+		if j.length < largeRequest && disk.readCached(j.data, int64(j.offset)) {
+			return true
+		}
 		go func() {
 			c.read(j)
 			c.reply(j)
