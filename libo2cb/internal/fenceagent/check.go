@@ -159,34 +159,9 @@ func (d *Device) match(program string, m *metadata) (*checked, error) {
 		return nil, d.refuse(why)
 	}
 	c := &checked{program: program, values: map[string]string{}}
-	given := map[string]parameter{}
 	var problems problemList
 	// First check each parameter that the file sets.
-	for _, p := range d.parameters {
-		declaration := m.find(p.name)
-		if declaration == nil {
-			problems.add(d.unknownName(m, p))
-			continue
-		}
-		p.name, p.key = declaration.Name, m.key(declaration)
-		if first, twice := given[p.key]; twice {
-			problems.add(d.duplicate(p, first.line))
-			continue
-		}
-		if err := cmp.Or(m.checkParameter(p), declaration.checkValue(p.value)); err != nil {
-			problems.add(d.errorAt(p, "%v", err))
-		}
-		given[p.key], c.values[p.key] = p, p.value
-		// Most agents only test whether a flag is present: for them missing_as_off=0 and ssl_insecure=0 mean yes. So
-		// a flag that is set to off is not passed at all, unless its default is on. A parameter that refusedValue
-		// rejects with the value 1 counts as a flag, whatever its declared type.
-		_, dangerous := refusedValue(p.key, "1")
-		isFlag := declaration.Content.Type == "boolean" || dangerous != ""
-		omit := isFlag && isOff(p.value) && !isSet(declaration.Content.Default)
-		if !omit {
-			c.lines = append(c.lines, p)
-		}
-	}
+	given := d.matchGiven(m, c, &problems)
 	// Then check each parameter that the agent declares: its default must be safe, and a required one must be set.
 	for i := range m.Parameters {
 		p := &m.Parameters[i]
@@ -215,6 +190,38 @@ func (d *Device) match(program string, m *metadata) (*checked, error) {
 		return nil, problems
 	}
 	return c, nil
+}
+
+// matchGiven checks the parameters that the file sets, and adds them to c and their errors to problems. It returns
+// those that the agent declares, by key.
+func (d *Device) matchGiven(m *metadata, c *checked, problems *problemList) map[string]parameter {
+	given := map[string]parameter{}
+	for _, p := range d.parameters {
+		declaration := m.find(p.name)
+		if declaration == nil {
+			problems.add(d.unknownName(m, p))
+			continue
+		}
+		p.name, p.key = declaration.Name, m.key(declaration)
+		if first, twice := given[p.key]; twice {
+			problems.add(d.duplicate(p, first.line))
+			continue
+		}
+		if err := cmp.Or(m.checkParameter(p), declaration.checkValue(p.value)); err != nil {
+			problems.add(d.errorAt(p, "%v", err))
+		}
+		given[p.key], c.values[p.key] = p, p.value
+		// Most agents only test whether a flag is present: for them missing_as_off=0 and ssl_insecure=0 mean yes. So
+		// a flag that is set to off is not passed at all, unless its default is on. A parameter that refusedValue
+		// rejects with the value 1 counts as a flag, whatever its declared type.
+		_, dangerous := refusedValue(p.key, "1")
+		isFlag := declaration.Content.Type == "boolean" || dangerous != ""
+		omit := isFlag && isOff(p.value) && !isSet(declaration.Content.Default)
+		if !omit {
+			c.lines = append(c.lines, p)
+		}
+	}
+	return given
 }
 
 // checkParameter refuses an unsafe value, and a line on which a second name=value follows the first. It looks for

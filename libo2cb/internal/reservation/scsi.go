@@ -126,16 +126,17 @@ func parseSCSI(reservation, keys []byte) (State, error) {
 		// The generations differ, so the two answers do not describe the same moment.
 		return State{}, errChanged
 	}
+	const keySize = 8
 	const typeOffset = 21 // the low four bits of this byte are the type of the reservation
 	state := State{Reserved: binary.BigEndian.Uint32(reservation[4:]) != 0}
-	length := uint64(binary.BigEndian.Uint32(keys[4:])) // of the list, in which each key has 8 bytes
-	keysTruncated := length%8 != 0 || length > uint64(len(keys)-scsiHeader)
+	length := uint64(binary.BigEndian.Uint32(keys[4:])) // of the list of keys, in bytes
+	keysTruncated := length%keySize != 0 || length > uint64(len(keys)-scsiHeader)
 	typeMissing := state.Reserved && len(reservation) <= typeOffset
 	if keysTruncated || typeMissing {
 		return State{}, errTruncated
 	}
 	state.OtherType = state.Reserved && reservation[typeOffset]&0xf != scsiAllRegistrants
-	for list := keys[scsiHeader:][:length]; len(list) > 0; list = list[8:] {
+	for list := keys[scsiHeader:][:length]; len(list) > 0; list = list[keySize:] {
 		state.Keys = append(state.Keys, binary.BigEndian.Uint64(list))
 	}
 	return state, nil
