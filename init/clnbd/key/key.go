@@ -6,7 +6,7 @@
 //
 //	err := key.Make("/etc/clnbd.key") // once; every machine gets a copy
 //	k, err := key.Load("/etc/clnbd.key")
-//	err = ktls.Client(conn, k.Config([]string{"gamma"}))
+//	cipher, err := ktls.Client(ctx, conn, k.Config([]string{"gamma"}))
 //
 // This package exists for clnbd itself. Other programs should use package clnbd.
 package key
