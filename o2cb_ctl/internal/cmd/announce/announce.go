@@ -39,7 +39,7 @@ Exit status:
 				find = address.Locate
 			}
 			prefix, link, err := find(args[0])
-			if errors.Is(err, address.ErrNotHere) && drop {
+			if errors.Is(err, address.ErrNotHere) && drop { // there is nothing to drop
 				return nil
 			}
 			switch {

@@ -1,7 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package clform has the programs that are about a whole cluster: clform brings it up, clhalt
-// takes it down, and clbuild keeps its configuration the same everywhere.
+// Package clform implements the programs that act on a whole cluster: clform starts ("forms") it, clhalt
+// stops it, and clbuild copies this node's configuration to all nodes. They reach the other nodes over ssh,
+// and run the same program there.
+//
+// clinit is the service manager of the cluster. Its table, /etc/cltab, defines groups of services. A cluster
+// group runs on one node at a time, and a frozen group is not started, stopped or moved. While the cluster is
+// halted, no cluster group runs.
+//
+// A method that returns (int, error) returns an exit status. With an error, call.execute chooses the status
+// instead.
 package clform
 
 import (
@@ -34,12 +42,12 @@ const (
 type call struct {
 	cli.Streams
 	cmd    *cobra.Command
-	ssh    string
-	shell  *ssh.Shell
+	ssh    string          // the command of --ssh
+	shell  *ssh.Shell      // set by open
 	logins map[int]login   // by the number of the node
-	own    cluster.Node    // set by others
-	sudo   *ssh.Host       // this node, for a user who may use sudo
-	noSudo *ssh.LoginError // why a user may not
+	own    cluster.Node    // this node; set by the method others
+	sudo   *ssh.Host       // runs commands here as root; nil for root, and if sudo is refused
+	noSudo *ssh.LoginError // why sudo was refused, or nil
 	force  bool
 	client clinit.Client
 }
@@ -77,12 +85,12 @@ func (c *call) execute(ctx context.Context, args []string) int {
 	})
 }
 
-// Programs returns the programs of this package, to complete and describe them.
+// Programs returns the programs of this package, for shell completion and documentation.
 func Programs() []*cobra.Command {
 	return []*cobra.Command{newForm(cli.Streams{}).cmd, newHalt(cli.Streams{}).cmd, newBuilder(cli.Streams{}).cmd}
 }
 
-// service starts or stops a service of this machine, through whatever manages them.
+// service starts or stops a service of this machine through its init system.
 func (c *call) service(ctx context.Context, name, action string) error {
 	words, err := daemon.Command(name, action)
 	if err != nil {
@@ -96,7 +104,7 @@ func (c *call) service(ctx context.Context, name, action string) error {
 	return nil
 }
 
-// services returns those of a cluster in the order of their start.
+// services returns the services of a node, in the order in which they start.
 func services() []string { return []string{"o2cb", "ocfs2", "clinit"} }
 
 var errForce = errors.New("to do it anyway, add --force")
@@ -109,7 +117,8 @@ func needCluster() error {
 	return nil
 }
 
-// others returns the other nodes of the cluster of this machine, and connects to them. It comes after open.
+// others connects to the other nodes of this machine's cluster, and returns them. It also sets c.own. The
+// caller must have called open.
 func (c *call) others(ctx context.Context, config build.Config) ([]cluster.Node, error) {
 	nodes, err := config.Nodes()
 	if err != nil {

@@ -52,6 +52,8 @@ func Form(ctx context.Context, args []string, std cli.Streams) int {
 	return newForm(std).execute(ctx, args)
 }
 
+// run forms the cluster on this node or, with --all, on all nodes at the same time, because each waits for
+// the others.
 func (f *form) run(ctx context.Context) (int, error) {
 	if err := needCluster(); err != nil {
 		return 0, err
@@ -95,7 +97,7 @@ func (f *form) here(ctx context.Context) error {
 			return err
 		}
 	}
-	m, err := f.gather(ctx)
+	m, err := f.awaitMembers(ctx)
 	if err != nil {
 		return err
 	}
@@ -134,11 +136,12 @@ func warnOfVolumes(w io.Writer, volumes []libo2cb.VolumeStatus) {
 	}
 }
 
-// gather waits for the other nodes. It returns nil when the table gives no group to the cluster.
-func (f *form) gather(ctx context.Context) (*clinit.Membership, error) {
+// awaitMembers waits until all nodes have joined or the timeout has passed, and returns the members at that time.
+// It returns nil if the table has no cluster group, because there is nothing to wait for then.
+func (f *form) awaitMembers(ctx context.Context) (*clinit.Membership, error) {
 	const pause = 200 * time.Millisecond
 	end := time.Now().Add(f.timeout)
-	var known []string
+	var known []string // the nodes that have been announced
 	for {
 		r, err := f.client.Poll(ctx)
 		if err != nil {

@@ -67,6 +67,7 @@ func (c *call) halt(ctx context.Context) error {
 	r, err := c.client.Report(ctx)
 	switch {
 	case errors.Is(err, clinit.ErrNoDaemon):
+		// Without clinit there are no groups to check, and r is empty.
 	case err != nil:
 		return err
 	case !c.force && r.Cluster != nil && len(r.Cluster.Here) == 1:
@@ -102,7 +103,7 @@ func (c *call) halt(ctx context.Context) error {
 
 // warnOfOutage names the groups that no other node will take. At a terminal it asks whether to stop them.
 func (c *call) warnOfOutage(ctx context.Context, r clinit.Report) error {
-	names := clinit.Kept(c.client.Config)
+	names := clinit.Kept(c.client.Config) // frozen groups that run without their daemon
 	for _, g := range r.Groups {
 		runsHere := g.Cluster != nil && g.State != clinit.Configured && g.Summary() == "running"
 		if runsHere && len(g.Cluster.Standby) == 0 {
@@ -163,7 +164,7 @@ func checkLeft(st libo2cb.Status) error {
 		strings.Join(users, ", "))
 }
 
-// running returns the groups of the cluster that a node has.
+// running returns the names of the cluster groups that run on any node.
 func running(r clinit.Report) []string {
 	var names []string
 	for _, g := range r.Groups {
@@ -174,13 +175,15 @@ func running(r clinit.Report) []string {
 	return names
 }
 
-// haltAll stops the groups everywhere, and takes all nodes out of the cluster.
+// haltAll stops the cluster groups everywhere, then takes the other nodes out of the cluster, and finally
+// this one. The groups stop first, so that they do not move to the nodes that remain.
 func (c *call) haltAll(ctx context.Context) (int, error) {
 	nodes, err := c.connectAll(ctx)
 	if err != nil {
 		return 0, err
 	}
-	// Otherwise this node would leave alone, and the same command without sudo would find no daemon here.
+	// Give up if the user typed sudo and all other nodes refuse root. Otherwise this node would leave alone, and
+	// the same command without sudo would find no daemon here.
 	if err := c.refusedThroughSudo(nodes); err != nil {
 		return 0, err
 	}
@@ -196,7 +199,7 @@ func (c *call) haltAll(ctx context.Context) (int, error) {
 		_, err := c.remote(ctx, n, nil, Clhalt+" --force")
 		return err
 	})
-	c.force = true
+	c.force = true // the groups have stopped, so there is nothing to confirm
 	if c.sudo != nil {
 		err = c.showWithSudo(ctx, Clhalt+" --force")
 	} else {
@@ -238,7 +241,7 @@ func (c *call) haltGroups(ctx context.Context, r clinit.Report) error {
 		}
 	}
 	if err == nil {
-		err = c.quiet(ctx)
+		err = c.awaitGroupsStopped(ctx)
 	}
 	for _, g := range frozen {
 		err = cmp.Or(err, c.client.Freeze(context.WithoutCancel(ctx), g.Name))
@@ -246,10 +249,10 @@ func (c *call) haltGroups(ctx context.Context, r clinit.Report) error {
 	return err
 }
 
-// quiet returns when no group of the cluster runs any more.
-func (c *call) quiet(ctx context.Context) error {
+// awaitGroupsStopped waits until no cluster group runs on any node. It prints a reminder every minute.
+func (c *call) awaitGroupsStopped(ctx context.Context) error {
 	const pause, remind = 200 * time.Millisecond, time.Minute
-	for said := time.Now(); ; {
+	for lastReminder := time.Now(); ; {
 		r, err := c.client.Poll(ctx)
 		if err != nil {
 			return err
@@ -258,8 +261,8 @@ func (c *call) quiet(ctx context.Context) error {
 		if len(run) == 0 {
 			return nil
 		}
-		if time.Since(said) > remind {
-			said = time.Now()
+		if time.Since(lastReminder) > remind {
+			lastReminder = time.Now()
 			fmt.Fprintf(c.Err, "waiting for these groups to stop: %s; to see why, type: clstat\n", strings.Join(run, ", "))
 		}
 		if err := patience.Sleep(ctx, pause); err != nil {

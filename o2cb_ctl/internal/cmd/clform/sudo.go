@@ -17,8 +17,9 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/ssh"
 )
 
-// On Ubuntu, root has no keys for ssh. Only the user can reach the other nodes, and only root can change this one. So
-// a program that a user has typed does its work on this node through sudo, as it does on the others.
+// On Ubuntu, root has no keys for ssh. Only the user can reach the other nodes, and only root can change this
+// one. So a program that an ordinary user has started does its work on this node through sudo, as it does on
+// the others.
 
 // open prepares the connections. If the user is not root, it sets either sudo or noSudo.
 func (c *call) open(ctx context.Context) (err error) {
@@ -47,7 +48,7 @@ func (c *call) open(ctx context.Context) (err error) {
 func (c *call) runWithSudo(ctx context.Context, command string) ([]byte, error) {
 	out, err := c.sudo.Run(ctx, nil, command)
 	if failed, is := errors.AsType[*ssh.CommandError](err); is {
-		fmt.Fprintln(c.Err, failed.Message) // it has the name of the program already
+		fmt.Fprintln(c.Err, failed.Message) // the message already begins with the program's name
 		return out, cli.ExitStatus(cli.StatusRefused)
 	}
 	return out, err
@@ -60,7 +61,8 @@ func (c *call) showWithSudo(ctx context.Context, command string) error {
 	return err
 }
 
-// readWithSudo returns the configuration that clbuild prints with an option. Some of its files may be private.
+// readWithSudo runs clbuild as root with an option that prints the configuration, and returns that. Root is
+// needed because some of the files may be private.
 func (c *call) readWithSudo(ctx context.Context, option string) (config build.Config, err error) {
 	text, err := c.runWithSudo(ctx, Clbuild+" "+option)
 	if err == nil {

@@ -18,8 +18,9 @@ func cloneArguments(args []string) []string {
 	return clones
 }
 
-// hideArguments erases the arguments of this process in ps(1). They name a service or its commands, so the service's
-// own pgrep -f or pkill -f would find this process. The strings of os.Args point to the memory that the kernel shows.
+// hideArguments erases the arguments of this process from the output of ps(1). They name a service or its
+// commands, so the service's own pgrep -f or pkill -f would find this process. The strings of os.Args point
+// to the memory from which the kernel reads the command line, so it is enough to overwrite them.
 func hideArguments() {
 	if filepath.Base(os.Args[0]) != Clinit { // another program has called Run
 		return

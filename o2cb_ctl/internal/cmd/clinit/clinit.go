@@ -2,6 +2,20 @@
 
 // Package clinit implements the commands clinit and clstat: their flags and their output. The logic is in package
 // init/clinit.
+//
+// clinit is a service manager for a cluster. These words have a special meaning:
+//   - The table is /etc/cltab. Each of its lines has a command or a unit, and belongs to a group.
+//   - A group is started, stopped and moved as a whole. A cluster group runs on one node at a time, its owner.
+//   - A level is a named state of a group, such as run or stop. Each line lists the levels at which it runs.
+//   - A group has settled when its change to a level is complete or has failed.
+//   - A frozen group is not started, stopped or moved until it is thawed.
+//   - A drained node gives up its cluster groups, and takes no others.
+//   - The report is the state of all groups, which the daemon keeps in a file.
+//
+// Cluster::Init is the older program whose command line "clinit [GROUP] LEVEL" is still accepted.
+//
+// A method that returns (int, error) returns an exit status. With an error, call.fail chooses the status
+// instead.
 package clinit
 
 import (
@@ -43,16 +57,17 @@ type call struct {
 	cli.Streams
 	cmd     *cobra.Command
 	config  clinit.Config
-	args    []string
-	daemon  bool
-	kill    bool
+	args    []string // the operands
+	daemon  bool     // -d
+	kill    bool     // -k
 	verbose bool
 	json    bool
-	waits   bool
+	waits   bool          // --wait was given
 	timeout time.Duration // of --wait; 0 means none
 	edit    editFlags
 	groups  groupIndex // set by groupCommand
 
+	// The flags of the same names.
 	safe, back, all, keepFrozen bool
 	node                        string
 
@@ -65,7 +80,8 @@ func Run(ctx context.Context, args []string, std cli.Streams) int {
 	return cli.Execute(ctx, c.cmd, cloneArguments(args), c.fail)
 }
 
-// run dispatches on the operands. mayBeVerb is false if they follow "--".
+// run dispatches on the operands. mayBeVerb is false if they follow "--". The order of the cases matters: any
+// operands that no earlier case claims name a group or a level.
 func (c *call) run(ctx context.Context, mayBeVerb bool) (int, error) {
 	if len(c.args) > 1 {
 		hideArguments()
@@ -110,7 +126,8 @@ func (c *call) run(ctx context.Context, mayBeVerb bool) (int, error) {
 	return c.groupCommand(ctx, verb)
 }
 
-// printFindings prints the errors of a table. If the output goes to a log it does not quote the table.
+// printFindings prints the errors of a table. If the output goes to a log, it does not quote the table, whose
+// commands may contain passwords.
 func (c *call) printFindings(findings conf.Findings, logged bool) {
 	for _, f := range findings {
 		if logged {
@@ -124,7 +141,7 @@ func (c *call) printFindings(findings conf.Findings, logged bool) {
 // fail prints an error and returns its exit status.
 func (c *call) fail(err error) int {
 	if tableErr, ok := errors.AsType[*clinit.TableError](err); ok {
-		inJournal, _ := journal.StderrIsJournalStream() // as in systemctl reload; after an error it is not
+		inJournal, _ := journal.StderrIsJournalStream() // true in systemctl reload; false after an error
 		c.printFindings(tableErr.Findings, inJournal)
 		return cli.StatusRefused
 	}

@@ -24,11 +24,11 @@ type statCall struct {
 	cli.Streams
 	cmd    *cobra.Command
 	config clinit.Config
-	groups []string
+	groups []string // the operands; empty selects all groups
 	json   bool
 	why    bool
 
-	watching bool
+	watching bool // --watch
 }
 
 // statReport is what clstat --json prints.
@@ -71,6 +71,7 @@ func (s *statCall) watch(ctx context.Context) int {
 			lastError = ""
 			return text.String(), nil
 		}
+		// A terminal is redrawn, so the error replaces the table. Any other output gets each error only once.
 		if cli.MovesCursor(s.Out) {
 			return Clstat + ": " + err.Error() + "\n", nil
 		}
@@ -89,7 +90,7 @@ func (s *statCall) watch(ctx context.Context) int {
 // statusStatUsage is the exit status of clstat for a wrong command line. 0 to 2 are the values of clinit.Health.
 const statusStatUsage = 4
 
-// print prints the status.
+// print prints the state of the groups, and returns the exit status of clstat.
 func (s *statCall) print(w io.Writer) (status int, err error) {
 	r, err := clinit.ReadReport(s.config)
 	if errors.Is(err, clinit.ErrNoDaemon) {
@@ -149,7 +150,8 @@ func (s *statCall) printTable(out io.Writer, r statReport) error {
 	return w.Flush()
 }
 
-// otherLevel names the level of a group on another node, unless it is a usual one.
+// otherLevel returns a remark that names the level of a group on another node. It is empty for the usual
+// levels.
 func otherLevel(g clinit.GroupReport) string {
 	if g.Cluster != nil {
 		if level, _, _ := strings.Cut(g.Cluster.There, " "); !slices.Contains([]string{"", "run", "stop", "test"}, level) {
@@ -159,7 +161,8 @@ func otherLevel(g clinit.GroupReport) string {
 	return ""
 }
 
-// pendingStop names a stop that the owner of a cluster group has not begun yet.
+// pendingStop returns a remark if the owner of a cluster group has not begun a requested stop yet, and
+// otherwise "".
 func pendingStop(g clinit.GroupReport) string {
 	if g.Cluster != nil && g.Cluster.Wanted == wordStop && g.Summary() == "running" {
 		return ", stop requested"

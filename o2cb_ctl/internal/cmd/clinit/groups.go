@@ -30,6 +30,7 @@ func (c *call) readGroups(ctx context.Context) groupIndex {
 	return x
 }
 
+// names returns the groups of the table, followed by those that only the daemon knows.
 func (x groupIndex) names() []string {
 	names := x.table.Groups()
 	for _, g := range x.report.Groups {
@@ -48,7 +49,8 @@ func (x groupIndex) state(group string) clinit.GroupReport {
 	return g
 }
 
-// hasLevel reports whether a line of the table gives a group the level.
+// hasLevel reports whether the user has written a line of the group for this level. Lines that clinit
+// generates do not count.
 func (x groupIndex) hasLevel(group, level string) bool {
 	return slices.ContainsFunc(x.table.Group(group), func(l cltab.Line) bool {
 		return !l.Generated() && l.Levels.Has(level)
@@ -62,8 +64,10 @@ func (x groupIndex) runLevels(group string) (levels []string) {
 			continue
 		}
 		names := l.Levels.Names()
+		// A list of levels without commas is ambiguous: Names returns the whole text first, and then each character.
+		// Only for digits, as in "345", are the characters meant as levels.
 		if text := string(l.Levels); !strings.Contains(text, ",") && strings.Trim(text, "0123456789") != "" {
-			names = names[:1] // a word, not a level for each of its letters
+			names = names[:1]
 		}
 		for _, name := range names {
 			if name != wordStop && name != "test" && !slices.Contains(levels, name) {

@@ -20,9 +20,13 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/machine"
 )
 
-// A command that changes something says on standard error what has happened, or why it has not happened yet. Only a
-// start or a stop that meets no obstacle is silent. The facts come from the daemon's report and state, so this also
-// works with the daemon of an earlier release.
+// This file reports the outcome of commands. A command that changes something says on standard error what has
+// happened, or why it has not happened yet. Only a start or a stop that meets no obstacle is silent. The
+// facts come from the daemon's report and state, so this also works with the daemon of an earlier release.
+//
+// A level or a drain is "stored" when the cluster has recorded the request, although no node may have acted
+// on it yet. A stall is a time in which cluster locks block, for example until a silent node is declared
+// dead.
 
 // notify prints a remark that does not change the exit status. Any goroutine may call it.
 func (c *call) notify(format string, args ...any) {
@@ -31,7 +35,8 @@ func (c *call) notify(format string, args ...any) {
 	cli.Refuse(c.Err, Clinit, fmt.Sprintf(format, args...), 0)
 }
 
-// knowsOnlySocket reports whether the daemon's files are unknown, so that the default ones would be another daemon's.
+// knowsOnlySocket reports whether --socket was given without --dir. The files in the default directory may
+// then belong to another daemon, and must not be used.
 func (c *call) knowsOnlySocket() bool { return c.config.Socket != "" && c.config.Dir == "" }
 
 // readReport returns the daemon's report, or an empty one. It reads only a file if it can, so that it works while the
@@ -155,8 +160,8 @@ func (c *call) reloadCommand() string {
 	return Clinit
 }
 
-// reportEdit says so if the daemon has loaded an edit of its table, and reports whether it has. before is the result of
-// previewEdit before the request.
+// reportEdit prints a remark if the daemon has loaded an edit of its table during a request, and reports
+// whether it has. before is the result of previewEdit before the request.
 func (c *call) reportEdit(before clinit.Preview) bool {
 	if !before.Changed {
 		return false
@@ -175,8 +180,8 @@ func (c *call) reportEdit(before clinit.Preview) bool {
 	return true
 }
 
-// reportTableErrors introduces the errors of a table that the daemon has not loaded. Alone, they would read as a refusal
-// of the command. result is what the command has done all the same, or "".
+// reportTableErrors introduces the errors of a table that the daemon has not loaded. Without this, the errors
+// would look like a refusal of the command. result is what the command has done despite the errors, or "".
 func (c *call) reportTableErrors(result string) {
 	if result != "" {
 		c.notify("%s, despite the errors below", result)
@@ -216,6 +221,7 @@ func whyPending(r clinit.Report, group, level string) string {
 
 // hasReached reports whether a cluster group has completed its change to a level, on this node or on its owner.
 func hasReached(g clinit.GroupReport, level string) bool {
+	// There is the level and the state on the owner, if that is another node.
 	if g.Cluster.There != "" {
 		return g.Cluster.There == level+" "+string(clinit.Done)
 	}
@@ -298,7 +304,7 @@ func (c *call) reportMove(ctx context.Context, before clinit.Report, group, to s
 		c.notify("group %s is already on %s", group, to)
 	case isGuest && unresponsive != "":
 		c.notify("guest %s has not begun to move: %s", group, unresponsive)
-	case isGuest: // it shows no change to other nodes while it migrates
+	case isGuest: // other nodes see no change while a guest migrates
 		c.notify("guest %s was told to move from %s to %s", group, from, destination)
 	case c.awaitLeaving(ctx, group, from):
 		c.notify("group %s is moving from %s to %s", group, from, destination)
@@ -308,6 +314,7 @@ func (c *call) reportMove(ctx context.Context, before clinit.Report, group, to s
 	}
 }
 
+// isGuest reports whether a group runs a virtual machine of libvirt.
 func (c *call) isGuest(group string) bool {
 	return slices.ContainsFunc(c.lines(group), func(l cltab.Line) bool { return l.GuestAction() != "" })
 }

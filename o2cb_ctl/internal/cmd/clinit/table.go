@@ -72,8 +72,9 @@ func (e *editFlags) add(f *pflag.FlagSet) {
 	f.StringVar(&e.SSH, "ssh", "ssh", "`COMMAND` add, remove: how to reach the other nodes")
 }
 
-// isEdit reports whether the call is an add or a remove. Both words can also name a group of an older table, or a level
-// of the group that is named like this host. Then only a flag makes them verbs.
+// isEdit reports whether the call is an add or a remove, which edit the table. Both words can also name a
+// group of an older table, or a level of the group that has this host's name. If such a group exists, only a
+// flag of add or remove makes the word a verb.
 func (c *call) isEdit(verb string) (bool, error) {
 	confirmsEdit := c.edit.Yes && verb != "drain"
 	hasEditFlags := len(c.edit.service) > 0 ||
@@ -90,6 +91,7 @@ func (c *call) isEdit(verb string) (bool, error) {
 	case hasEditFlags || !isVerb || otherDaemon:
 		return hasEditFlags, nil
 	}
+	// No flag decides. The word is a verb unless "clinit [GROUP] LEVEL" would name an existing group.
 	group := verb
 	if len(c.args) == 1 {
 		group, _ = os.Hostname() // without it, no group has the name

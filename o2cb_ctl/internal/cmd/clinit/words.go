@@ -38,6 +38,7 @@ func (c *call) groupCommand(ctx context.Context, verb string) (status int, err e
 	isVerb, err := c.isServiceVerb(verb)
 	switch {
 	case err != nil:
+		// The error is returned below.
 	case isVerb:
 		status, err = c.serviceVerb(ctx, verb, c.args[1:])
 	case len(c.args) > 2:
@@ -58,17 +59,20 @@ func (c *call) groupCommand(ctx context.Context, verb string) (status int, err e
 	return status, err
 }
 
-// isServiceVerb reports whether the first operand is a verb. The groups and levels of the table take precedence.
+// isServiceVerb reports whether word, the first operand, is a verb. The groups and levels of the table take
+// precedence. It fails if the command could stop a group by mistake.
 func (c *call) isServiceVerb(word string) (bool, error) {
 	switch {
 	case !slices.Contains(serviceVerbs, word):
 		return false, nil
 	case len(c.args) == 1:
+		// A single word is a level of the group that has this host's name. Only list is a verb without an operand.
 		host, _ := os.Hostname() // without it, no group has the name
 		return word == wordList && !c.groups.hasLevel(host, word), nil
 	case len(c.args) > 2 || !c.groups.has(word):
 		return true, nil
 	}
+	// There are two operands, and the first is both a verb and a group.
 	second := c.args[1]
 	followsGroup := c.groups.hasLevel(word, second) ||
 		slices.Contains([]string{wordStop, wordStatus, wordRestart}, second)
@@ -94,7 +98,7 @@ func (c *call) serviceVerb(ctx context.Context, verb string, operands []string) 
 		if status := c.status(ctx, operands...); status > int(clinit.Down) {
 			return status, nil
 		}
-		return cli.StatusDone, nil // unlike status, it does not judge
+		return cli.StatusDone, nil // unlike status, list succeeds whatever the health of the groups
 	case verb == wordStart && len(operands) == 2:
 		return c.startAt(ctx, operands[0], operands[1])
 	case len(operands) > 1:
@@ -135,6 +139,7 @@ func (c *call) adviceForWords() string {
 	case c.groups.has(first):
 		command = serviceverb.ForGroup(cmp.Or(second, wordStatus), first)
 	case command != "":
+		// The first word is a verb of another service manager, and command is its equivalent.
 	case c.groups.hasLevel(second, first):
 		command = "clinit start " + second + " " + first
 	case serviceverb.ForGroup(second, first) != "":

@@ -13,8 +13,9 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 )
 
-// mayServe refuses to run a group's server unless a line of that group is the caller. Started manually, it could
-// run on two nodes. group is the caller's group.
+// mayServe refuses to run the server id of a clinit group unless a line of that group is the caller. Started
+// manually, the server could run on two nodes. group is the caller's group, or "" if clinit has not started
+// the caller.
 func mayServe(servers []config.Server, id, group string, table *cltab.Table) error {
 	for _, s := range servers {
 		if s.ID != id || s.Group == "" {

@@ -16,8 +16,8 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/front"
 )
 
-// errNobodyToAsk ends an apply that was not told to go on without a question.
-var errNobodyToAsk = errors.New("nothing was changed: without a terminal apply needs --yes")
+// errNeedsConfirmation ends an apply that needs confirmation, but cannot ask for it.
+var errNeedsConfirmation = errors.New("nothing was changed: without a terminal apply needs --yes")
 
 func newApply(env *front.Env) *cobra.Command {
 	var permissive, live, asJSON bool
@@ -63,7 +63,7 @@ Exit status:
 			if _, offline := errors.AsType[*libo2cb.NeedsOfflineError](err); offline && !preview.Plan.Live().Empty() {
 				err = fmt.Errorf("%w; live changes only: o2cb_ctl apply --live", err)
 			}
-			return reportReached(env, report, err, permissive, asJSON)
+			return printResult(env, report, err, permissive, asJSON)
 		},
 		PostRun: env.PublishAndStartFence,
 	}
@@ -94,13 +94,12 @@ func confirm(ctx context.Context, env *front.Env, p *libo2cb.Preview, yes, asJSO
 	case offline:
 		return nil
 	case asJSON || !env.Std.CanAsk():
-		return errNobodyToAsk
+		return errNeedsConfirmation
 	}
 	return env.Std.Ask(ctx, "Apply it?", cli.ErrRefused)
 }
 
-// PrintPreviewed prints what online or apply would do, or the error by which they would
-// refuse.
+// PrintPreviewed prints the dry run of online or apply, or returns the error with which they would refuse.
 func PrintPreviewed(ctx context.Context, env *front.Env, p *libo2cb.Preview, asJSON bool) error {
 	if steps := p.Plan.Offline(); len(steps) > 0 {
 		return &libo2cb.NeedsOfflineError{Cluster: p.Cluster, Steps: steps}
@@ -154,6 +153,7 @@ Exit status:
   o2cb_ctl status`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			// With o.Seen, the undo fails if it would revert another operation than the one that was shown.
 			asks := !care.Yes && !asJSON && env.Std.CanAsk()
 			if care.DryRun || asks {
 				var err error
@@ -185,7 +185,7 @@ Exit status:
 			if asJSON {
 				return cli.PrintJSON(env.Std.Out, report)
 			}
-			if report.LocalNode == "" {
+			if report.LocalNode == "" { // the undo has taken the cluster offline
 				return printOffline(env.Std.Out, report)
 			}
 			unchanged, changed := outcome(report)
@@ -201,7 +201,7 @@ Exit status:
 	return cmd
 }
 
-// printUndoing prints what would be taken back, and how.
+// printUndoing prints the operation that undo would take back, and the steps for that.
 func printUndoing(w io.Writer, u *libo2cb.Undoing) {
 	cli.Printf(w, "Undo of %s by process %d, %s:\n", u.Operation, u.PID, u.Begun.Local().Format(time.DateTime))
 	for _, step := range u.Steps {

@@ -22,10 +22,11 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/front"
 )
 
-// Force is the flags --force and --grace of the verbs that take something down.
+// Force holds the flags --force and --grace of offline and unload. With --force, these verbs evict the users
+// of the cluster: they stop its processes and unmount its volumes.
 type Force struct {
-	On    bool
-	Grace time.Duration
+	On    bool          // --force was given
+	Grace time.Duration // how long a process has to exit after SIGTERM
 }
 
 func (f *Force) add(cmd *cobra.Command) {
@@ -44,15 +45,16 @@ func (f *Force) add(cmd *cobra.Command) {
 	}
 }
 
-// takeOffline removes the cluster. With force it first ends its use, and prints each action before it is taken.
-// JSON has the actions afterwards.
+// takeOffline removes the cluster from the kernel. With --force it first evicts the users, and prints each
+// action before it is taken. With asJSON it prints nothing, because the caller prints the result.
 func (f *Force) takeOffline(ctx context.Context, env *front.Env, name string, asJSON bool) (done ForcedOffline, err error) {
 	manager := env.Manager(false)
 	if !f.On {
 		done.Report, err = manager.Offline(ctx, name)
 		return done, err
 	}
-	// Frozen groups may run without their daemon. They must not outlive the leases of this node.
+	// clinit's frozen groups of services may run without their daemon. They must not outlive the leases of this
+	// node, or they could run on two nodes at once.
 	if c := (clinit.Config{Dir: rootpath.Join(env.Root, clinit.DefaultDir)}); len(clinit.Kept(c)) > 0 {
 		if err := clinit.End(c); err != nil {
 			return done, fmt.Errorf("stop the frozen groups of clinit: %w", err)
@@ -66,9 +68,9 @@ func (f *Force) takeOffline(ctx context.Context, env *front.Env, name string, as
 	return done, err
 }
 
-// agree shows what force would do, and asks for confirmation. With --yes, with --json or without a
+// confirmEviction shows what force would do, and asks for confirmation. With --yes, with --json or without a
 // terminal the caller is a program, so it does not ask.
-func (f *Force) agree(ctx context.Context, env *front.Env, c front.Caution, asJSON bool, preview func() (string, error)) error {
+func (f *Force) confirmEviction(ctx context.Context, env *front.Env, c front.Caution, asJSON bool, preview func() (string, error)) error {
 	scripted := c.Yes || asJSON
 	if !f.On || scripted || !env.Std.CanAsk() {
 		return nil
@@ -83,7 +85,7 @@ func (f *Force) agree(ctx context.Context, env *front.Env, c front.Caution, asJS
 
 // PreviewOffline returns what offline would do.
 func (f *Force) PreviewOffline(ctx context.Context, env *front.Env, name string) (ForcedOffline, error) {
-	var ladder *libo2cb.Ladder
+	var ladder *libo2cb.Ladder // the steps by which processes are stopped; nil without --force
 	if f.On {
 		ladder = new(libo2cb.NewLadder(f.Grace))
 	}
@@ -114,7 +116,7 @@ type ForcedOffline struct {
 	libo2cb.Report
 }
 
-// Text are the lines of a preview; empty when nothing would be done.
+// Text returns the lines of a preview, or "" if there is nothing to do.
 func (o ForcedOffline) Text() string {
 	var b strings.Builder
 	for _, e := range o.Evicted {
@@ -123,7 +125,8 @@ func (o ForcedOffline) Text() string {
 	return b.String() + reportLines(o.Report)
 }
 
-// Offline takes the cluster offline, by force if that was asked for.
+// Offline takes the cluster offline, with force if f.On is set. It then cancels the mounts that still wait in
+// the background, and waits for the service o2cb-fence to exit.
 func (f *Force) Offline(ctx context.Context, env *front.Env, name string, asJSON bool) (ForcedOffline, error) {
 	done, err := f.takeOffline(ctx, env, name, asJSON)
 	if err == nil {
@@ -141,7 +144,7 @@ type ForcedUnload struct {
 	stack.Unloaded
 }
 
-// Text are the lines of a preview; empty when nothing would be done.
+// Text returns the lines of a preview, or "" if there is nothing to do.
 func (u ForcedUnload) Text() string {
 	var b strings.Builder
 	if u.Offline != nil {
@@ -151,8 +154,7 @@ func (u ForcedUnload) Text() string {
 	return b.String()
 }
 
-// unload unloads the stack; by force, if that was asked for, it takes the cluster
-// offline before.
+// unload unloads the stack. With --force it first takes the cluster offline.
 func (f *Force) unload(ctx context.Context, env *front.Env, asJSON bool) (ForcedUnload, error) {
 	done := ForcedUnload{Unloaded: stack.Unloaded{Actions: []stack.Action{}}}
 	if f.On {

@@ -2,6 +2,11 @@
 
 // Package cluster has the verbs that bring a cluster up, change it and take it down: load, online, plan,
 // apply, undo, offline and unload. It also has the flag --force, which stops the users of the cluster.
+//
+// The stack is the kernel modules and their file systems, configfs and dlmfs. A plan, or preview, lists the
+// steps that make the running cluster match the configuration file. A step is live if it works while the
+// cluster is online. Package libo2cb does the work; this package asks for confirmation and prints the
+// results.
 package cluster
 
 import (
@@ -60,7 +65,7 @@ Exit status:
 			report, err := env.Manager(permissive).Online(ctx, cli.Optional(args))
 			front.PrintWarnings(env.Std.Err, report.Findings)
 			front.PrintWarnings(env.Std.Err, report.SettingsFindings)
-			return reportReached(env, report, err, permissive, asJSON)
+			return printResult(env, report, err, permissive, asJSON)
 		},
 		PostRun: env.PublishAndStartFence,
 	}
@@ -74,7 +79,7 @@ Exit status:
 
 func newOffline(env *front.Env) *cobra.Command {
 	var asJSON bool
-	var by Force
+	var force Force
 	var care front.Caution
 	cmd := &cobra.Command{
 		Use:   "offline [CLUSTER]",
@@ -109,7 +114,7 @@ Exit status:
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name := cli.Optional(args)
 			if care.DryRun {
-				done, err := by.PreviewOffline(cmd.Context(), env, name)
+				done, err := force.PreviewOffline(cmd.Context(), env, name)
 				if err != nil {
 					return err
 				}
@@ -118,15 +123,15 @@ Exit status:
 				}
 				return env.PrintDryRun(done.Text(), "No cluster is online: nothing to do")
 			}
-			err := by.agree(cmd.Context(), env, care, asJSON, func() (string, error) {
-				done, err := by.PreviewOffline(cmd.Context(), env, name)
+			err := force.confirmEviction(cmd.Context(), env, care, asJSON, func() (string, error) {
+				done, err := force.PreviewOffline(cmd.Context(), env, name)
 				return done.Text(), err
 			})
 			if err != nil {
 				return err
 			}
 			env.StartsOrStops = true
-			done, err := by.Offline(cmd.Context(), env, name, asJSON)
+			done, err := force.Offline(cmd.Context(), env, name, asJSON)
 			if asJSON && (err == nil || len(done.Evicted) > 0) {
 				return cli.PrintDone(env.Std.Out, done, err)
 			}
@@ -136,7 +141,7 @@ Exit status:
 			return printOffline(env.Std.Out, done.Report)
 		},
 	}
-	by.add(cmd)
+	force.add(cmd)
 	care.Add(cmd.Flags())
 	env.AddTimeout(cmd.Flags())
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print JSON")
@@ -184,7 +189,7 @@ Exit status:
 
 func newUnload(env *front.Env) *cobra.Command {
 	var asJSON bool
-	var by Force
+	var force Force
 	var care front.Caution
 	cmd := &cobra.Command{
 		Use:   "unload",
@@ -209,7 +214,7 @@ Exit status:
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			const nothing = "not loaded: nothing to do"
 			if care.DryRun {
-				unloaded, err := by.PreviewUnload(cmd.Context(), env)
+				unloaded, err := force.PreviewUnload(cmd.Context(), env)
 				if asJSON {
 					return cli.PrintDone(env.Std.Out, unloaded, err)
 				}
@@ -218,38 +223,38 @@ Exit status:
 				}
 				return env.PrintDryRun(unloaded.Text(), nothing)
 			}
-			err := by.agree(cmd.Context(), env, care, asJSON, func() (string, error) {
-				unloaded, err := by.PreviewUnload(cmd.Context(), env)
+			err := force.confirmEviction(cmd.Context(), env, care, asJSON, func() (string, error) {
+				unloaded, err := force.PreviewUnload(cmd.Context(), env)
 				return unloaded.Text(), err
 			})
 			if err != nil {
 				return err
 			}
-			unloaded, err := by.unload(cmd.Context(), env, asJSON)
+			unloaded, err := force.unload(cmd.Context(), env, asJSON)
 			if asJSON {
 				return cli.PrintDone(env.Std.Out, unloaded, err)
 			}
 			return PrintOutcome(env.Std.Out, unloaded.Actions, err, nothing)
 		},
 	}
-	by.add(cmd)
+	force.add(cmd)
 	care.Add(cmd.Flags())
 	env.AddTimeout(cmd.Flags())
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	return cmd
 }
 
-// PrintOutcome prints what was changed before it failed with err, or that it did not
-// fail and nothing had to be.
+// PrintOutcome prints the actions that changed something, even after the failure err. If there was neither a
+// change nor a failure, it prints the message in nothing.
 func PrintOutcome(w io.Writer, actions []stack.Action, err error, nothing string) error {
 	changed, printErr := printChanges(w, actions)
 	if err == nil && !changed {
 		_, printErr = cli.PrintLine(w, nothing)
 	}
-	return cmp.Or(err, printErr) // what was asked for failed before its report could not be printed
+	return cmp.Or(err, printErr) // the failure of the operation matters more than a failure to print
 }
 
-// printChanges prints what was changed, a line each, and reports whether anything was.
+// printChanges prints a line for each action that changed something, and reports whether there was one.
 func printChanges(w io.Writer, actions []stack.Action) (changed bool, err error) {
 	for _, a := range actions {
 		if a.Already {

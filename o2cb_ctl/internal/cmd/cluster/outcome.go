@@ -13,8 +13,8 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/front"
 )
 
-// reportReached prints what online or apply did, or why it did not.
-func reportReached(env *front.Env, report libo2cb.Report, err error, permissive, asJSON bool) error {
+// printResult prints the result of online or apply. After a failure it returns err with an explanation.
+func printResult(env *front.Env, report libo2cb.Report, err error, permissive, asJSON bool) error {
 	if err != nil {
 		printLoaded(env.Std.Err, report.Stack)
 		return front.Explain(env.Std.Err, err, permissive)
@@ -26,7 +26,7 @@ func reportReached(env *front.Env, report libo2cb.Report, err error, permissive,
 	return printReport(env.Std.Out, report, unchanged, changed)
 }
 
-// outcome returns what to say of a cluster that was there already, and of one
+// outcome returns the last line of a report in two versions: for a cluster that needed no change, and for one
 // that was changed.
 func outcome(r libo2cb.Report) (unchanged, changed string) {
 	name := "Cluster " + r.Cluster
@@ -37,7 +37,7 @@ func outcome(r libo2cb.Report) (unchanged, changed string) {
 	return name + " is online already: nothing changed", name + " is online"
 }
 
-// printLoaded prints what stays of an online that failed.
+// printLoaded prints the modules and mounts that a failed online leaves behind.
 func printLoaded(w io.Writer, actions []stack.Action) {
 	if changed, _ := printChanges(w, actions); changed {
 		fmt.Fprintln(w, "o2cb_ctl: the modules stay loaded; to unload them: o2cb_ctl unload")
@@ -49,7 +49,8 @@ func printOffline(w io.Writer, r libo2cb.Report) error {
 	return printReport(w, r, "No cluster is online: nothing changed", "Cluster "+r.Cluster+" is offline")
 }
 
-// printReport prints what was done, a line each, and then the outcome.
+// printReport prints a line for each change, and then the message changed. If there was no change, it prints
+// the message unchanged.
 func printReport(w io.Writer, r libo2cb.Report, unchanged, changed string) error {
 	if r.Recovered != nil {
 		cli.Printf(w, "%s\n", r.Recovered)
@@ -70,7 +71,7 @@ func reportLines(r libo2cb.Report) string {
 	return b.String()
 }
 
-// printTaken prints what was done, a line each.
+// printTaken prints a line for each step that was taken.
 func printTaken(w io.Writer, r libo2cb.Report) {
 	_, _ = printChanges(w, r.Stack)
 	for _, domain := range r.Left {

@@ -48,7 +48,7 @@ Exit status:
 			if err != nil {
 				return err
 			}
-			if !noPeers && preview.Plan.Have != nil {
+			if !noPeers && preview.Plan.Have != nil { // Have is nil if no cluster is registered
 				report, err := env.Manager(permissive).Peers(cmd.Context(), child.PeerOptionsAt(env.Root))
 				if err != nil {
 					return err
@@ -68,8 +68,8 @@ Exit status:
 	return cmd
 }
 
-// Plan returns what would change in the running cluster, and prints what is odd about the files. Its
-// errors have the name of the verb that asks.
+// Plan returns what would change in the running cluster, and prints the warnings about the files. Its errors
+// name verb as the operation that failed.
 func Plan(ctx context.Context, env *front.Env, verb, name string, permissive bool) (*libo2cb.Preview, error) {
 	preview, err := env.Manager(permissive).Plan(ctx, name)
 	if e, is := errors.AsType[*libo2cb.OperationError](err); is {
@@ -96,6 +96,7 @@ func printPreview(w io.Writer, p *libo2cb.Preview) error {
 	}
 	switch {
 	case p.Interrupted == nil:
+		// No earlier operation was interrupted.
 	case p.Interrupted.Unreadable != "":
 		cli.PrintLine(w, p.Interrupted)
 	default:
@@ -142,6 +143,7 @@ func printSteps(w io.Writer, p *libo2cb.Preview) error {
 	return table.Flush()
 }
 
+// labelWord returns "live" for a step that works now, and otherwise the condition that the step needs.
 func labelWord(s plan.Step) string {
 	switch {
 	case s.Label == plan.Live:
@@ -154,9 +156,11 @@ func labelWord(s plan.Step) string {
 	return "offline"
 }
 
-// nextCommand says what to type.
+// nextCommand returns the advice on how to carry out the plan.
 func nextCommand(p *libo2cb.Preview) string {
 	offline := len(p.Plan.Offline())
+	// Without a step that needs the whole cluster offline, the steps only wait for a peer to stop or for an
+	// unmount.
 	waiting := !slices.ContainsFunc(p.Plan.Offline(), func(s plan.Step) bool { return s.Needs == plan.ClusterOffline })
 	restart := fmt.Sprintf("o2cb_ctl offline %s && o2cb_ctl online %[1]s", p.Cluster)
 	if slices.ContainsFunc(p.Plan.Offline(), plan.Step.AllNodes) {

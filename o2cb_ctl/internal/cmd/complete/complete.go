@@ -1,7 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package complete completes command lines in a shell: of our own verbs through cobra, and of
-// the C programs. It reads files and the kernel, never a disk, and takes a second at most.
+// Package complete implements the shell's Tab completion. cobra completes the verbs of o2cb_ctl. This package
+// completes the other programs itself, including those with the command lines of the C programs of
+// ocfs2-tools. It reads files and the kernel, never a disk, and takes a second at most.
+//
+// A source is a function that returns the candidates for a word. A form is a line of a program's usage, such
+// as "clinit move GROUP [NODE]".
 package complete
 
 import (
@@ -50,8 +54,8 @@ Exit status:
 	}
 }
 
-// printCompletion prints the script of cobra, and what it needs to serve the other
-// names: it calls the program by the name that was typed.
+// printCompletion prints cobra's script for a shell, with the lines that register it for otherNames too. The
+// script calls the program by the name that was typed.
 func printCompletion(w io.Writer, root *cobra.Command, shell string) error {
 	var script bytes.Buffer
 	var err error
@@ -78,17 +82,15 @@ func printCompletion(w io.Writer, root *cobra.Command, shell string) error {
 	return err
 }
 
-// completesArguments says what the arguments of a verb are completed from: one source
-// an argument, the last one for all that follow when more is true. Behind the sources
-// come files, when it says so, or nothing.
+// completesArguments says how the arguments of a verb are completed.
 type completesArguments struct {
-	sources []source
-	more    bool
-	files   bool
+	sources []source // one for each argument
+	more    bool     // the last source also completes all further arguments
+	files   bool     // further arguments are files
 }
 
-// verbArguments are the arguments of the verbs by their path below the root. A verb that
-// is not here takes none.
+// verbArguments returns the completion of each verb's arguments, by the verb's path below the root. The
+// arguments of other verbs are not completed.
 func verbArguments() map[string]completesArguments {
 	one := func(s source) completesArguments { return completesArguments{sources: []source{s}} }
 	file := completesArguments{files: true}
@@ -101,7 +103,7 @@ func verbArguments() map[string]completesArguments {
 		"apply":           one(clusters),
 		"online":          one(clusters),
 		"offline":         one(clusters),
-		"heartbeat start": one(either(devices, regions)),
+		"heartbeat start": one(combine(devices, regions)),
 		"heartbeat stop":  one(runningRegions),
 		"why":             one(nodes),
 		"volume":          {sources: []source{devices}, more: true},
@@ -198,8 +200,8 @@ func completeArguments(env *front.Env, c completesArguments) cobra.CompletionFun
 	}
 }
 
-// completeValue completes one word. Where a path may stand and none of what is known
-// fits, the shell completes files: an image is a device too.
+// completeValue completes one word from a source. If nothing matches and the word looks like a path, the
+// shell completes files, because an image file can stand for a device.
 func completeValue(env *front.Env, from source) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, prefix string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		inv := inventoryOf(cmd.Context(), env)
@@ -222,7 +224,7 @@ func Programs() []*cobra.Command {
 	return slices.Concat(clinitcmd.Programs(), clform.Programs(), []*cobra.Command{clnbd.Program(), hanfs.Program()})
 }
 
-// programNamed returns one of them.
+// programNamed returns the one of Programs that has this name.
 func programNamed(name string) (*cobra.Command, bool) {
 	for _, p := range Programs() {
 		if p.Name() == name {
@@ -236,6 +238,7 @@ func programNamed(name string) (*cobra.Command, bool) {
 // offers nothing after a wrong flag, and prints the backquotes in their descriptions.
 func (t *typed) program(p *cobra.Command) source {
 	flags := p.Flags()
+	// The previous word is a flag that takes a value.
 	if f := flagNamed(flags, t.before()); f != nil && f.NoOptDefVal == "" {
 		if cli.NamesPath(f) {
 			return nil // a file, which the shell completes
@@ -245,14 +248,14 @@ func (t *typed) program(p *cobra.Command) source {
 	if strings.HasPrefix(t.last, "-") {
 		return words(flagWords(flags, t.last)...)
 	}
-	_ = flags.Parse(t.words) // what is wrong in them is not the business of Tab
+	_ = flags.Parse(t.words) // completion ignores mistakes in the earlier words
 	operands := flags.Args()
 	// clinit also accepts a group or a level as its first word, but the list teaches the verbs.
 	listsVerbs := p.Name() == clinitcmd.Clinit && len(operands) == 0 && t.last == ""
 	var offers []source
 	for _, form := range cli.Rows(p, cli.Forms) {
 		for _, word := range following(strings.Fields(form[0])[1:], operands) {
-			if listsVerbs && word == strings.ToUpper(word) {
+			if listsVerbs && word == strings.ToUpper(word) { // a placeholder, such as GROUP
 				continue
 			}
 			if word == "FILE" {
@@ -262,10 +265,10 @@ func (t *typed) program(p *cobra.Command) source {
 			offers = append(offers, operandSource(word, form[1], operands, flags))
 		}
 	}
-	return either(offers...)
+	return combine(offers...)
 }
 
-// flagNamed returns the flag that a word names, if it is one without its value.
+// flagNamed returns the flag that a word names, or nil. A word that includes the flag's value names none.
 func flagNamed(flags *pflag.FlagSet, word string) *pflag.Flag {
 	if name, isLong := strings.CutPrefix(word, "--"); isLong {
 		return flags.Lookup(name)
@@ -276,7 +279,8 @@ func flagNamed(flags *pflag.FlagSet, word string) *pflag.Flag {
 	return nil
 }
 
-// flagWords are the flags, with what they do. The letters are listed for a single dash.
+// flagWords returns the flags with their descriptions. It includes the short forms if the user has typed a
+// single dash.
 func flagWords(flags *pflag.FlagSet, typed string) []cobra.Completion {
 	var all []cobra.Completion
 	flags.VisitAll(func(f *pflag.Flag) {
@@ -292,13 +296,15 @@ func flagWords(flags *pflag.FlagSet, typed string) []cobra.Completion {
 	return all
 }
 
-// following returns the words of a form that can come after the operands.
+// following returns the words of a form that can come after the operands that were typed. In a form, a word
+// in capitals matches any operand, a|b matches either word, [WORD] is optional, and WORD... can be repeated.
+// A flag ends the form.
 func following(form, operands []string) []string {
 	if len(form) == 0 || strings.HasPrefix(form[0], "-") {
 		return nil
 	}
 	word, repeats := strings.CutSuffix(strings.Trim(form[0], "[]"), "...")
-	var skipped []string
+	var skipped []string // the result if an optional first word is left out
 	if form[0][0] == '[' {
 		skipped = following(form[1:], operands)
 	}

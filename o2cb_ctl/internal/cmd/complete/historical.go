@@ -18,16 +18,17 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cmd/legacy"
 )
 
-// typed is a command line when Tab is pressed, of a program that cobra does not know.
+// typed is the command line at the moment when Tab is pressed, for a program that cobra does not complete.
 type typed struct {
 	front.Env
-	words []string // before the one to complete
-	last  string   // the one to complete
-	files bool     // a file can stand there, too
+	words []string // the words before the one to complete
+	last  string   // the word to complete
+	files bool     // that word can also be a file
 }
 
-// Historical answers the scripts of cobra for the command lines of the C
-// programs, which cobra does not know. served is false for our own verbs.
+// Historical answers a request of cobra's completion script for the command lines that cobra does not know:
+// those of the C programs, and those of Programs. args has the program's name, cobra's hidden verb, and the
+// typed words. served is false if args is not such a request, or if it is for a verb of o2cb_ctl.
 func Historical(ctx context.Context, args []string, std cli.Streams) (served bool) {
 	if len(args) < 3 || args[1] != cobra.ShellCompRequestCmd && args[1] != cobra.ShellCompNoDescRequestCmd {
 		return false
@@ -60,9 +61,9 @@ func Historical(ctx context.Context, args []string, std cli.Streams) (served boo
 	return true
 }
 
-// answer prints the completions as the scripts of cobra read them: one a line and
-// then a number that says what else the shell may do. Without a source it completes
-// files.
+// answer prints the completions in the format of cobra's scripts: one on each line, and then a number that
+// says what else the shell may do. With a nil source, the shell completes files. An empty source, words(),
+// offers nothing.
 func (t *typed) answer(w io.Writer, from source, inv inventory, described bool) {
 	directive := cobra.ShellCompDirectiveDefault
 	if from != nil {
@@ -134,28 +135,29 @@ func letterBefore(word string) string {
 	return word[len(word)-1:]
 }
 
-// objects are what -n names: what there is, unless it is to be made.
+// objects returns the source for the name after -n: the objects that exist, unless the operation C creates a
+// new one. kind is the value of -t, or "".
 func objects(operation, kind string) source {
 	byKind := map[string]source{"cluster": clusters, "node": nodes, "heartbeat": regions}
 	switch from, ok := byKind[kind]; {
 	case operation == "C" && kind == "heartbeat":
-		return either(devices, regions)
+		return combine(devices, regions)
 	case operation == "C":
 		return words()
 	case ok:
 		return from
 	}
-	return either(clusters, nodes, regions)
+	return combine(clusters, nodes, regions)
 }
 
-// attributeWords are the attributes of a type, with the values that are known. Behind
-// an equals sign bash would put the whole word once more: nothing is offered there.
+// attributeWords returns the source for -a: the attributes of a kind of object, with their known values. It
+// offers nothing after an equals sign, because bash would insert the whole word again.
 func attributeWords(kind, prefix string) source {
 	if strings.Contains(prefix, "=") {
 		return words()
 	}
 	ofCluster := words("name=", "online=yes", "online=no")
-	ofNode := either(words("name=", "number=", "ip_address=", "ip_port="), prefixed("cluster=", clusters))
+	ofNode := combine(words("name=", "number=", "ip_address=", "ip_port="), prefixed("cluster=", clusters))
 	switch kind {
 	case "cluster":
 		return ofCluster
@@ -164,7 +166,7 @@ func attributeWords(kind, prefix string) source {
 	case "heartbeat":
 		return prefixed("cluster=", clusters)
 	}
-	return either(ofNode, words("online=yes", "online=no"))
+	return combine(ofNode, words("online=yes", "online=no"))
 }
 
 // prefixed puts a text in front of each completion.
@@ -230,7 +232,7 @@ func o2cbWords(inventory) []cobra.Completion {
 		"--verbose\tprint each step", "--version")
 }
 
-// o2cbArguments completes behind a verb of o2cb.
+// o2cbArguments completes the words after a verb of o2cb.
 func (t *typed) o2cbArguments(verb string, args []string) source {
 	if strings.HasPrefix(t.last, "-") {
 		switch verb {
@@ -249,7 +251,7 @@ func (t *typed) o2cbArguments(verb string, args []string) source {
 	})
 	switch {
 	case wrong != nil, verb == "add-cluster", verb == "list-clusters":
-		return words() // the value of an option, or a name that is to be made up
+		return words() // the value of an option, or a new name
 	case len(operands) == 0:
 		return clusters
 	case len(operands) > 1:
@@ -261,7 +263,7 @@ func (t *typed) o2cbArguments(verb string, args []string) source {
 	case "add-heartbeat":
 		return devices
 	case "remove-heartbeat":
-		return either(inCluster(operands[0], regions), devices)
+		return combine(inCluster(operands[0], regions), devices)
 	case "heartbeat-mode":
 		return words("local", "global")
 	}

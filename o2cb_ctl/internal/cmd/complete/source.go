@@ -29,25 +29,23 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/front"
 )
 
-// completionTime is how long a person who pressed Tab is kept waiting at most, by a
-// configuration on a dead file server for example.
+// completionTime limits how long Tab waits, for example for a configuration on a dead file server.
 const completionTime = time.Second
 
-// inventory is what there is to complete: the clusters of the file and the kernel's.
-// What cannot be read is empty: nobody who presses Tab wants to read an error.
+// inventory has the facts from which sources make their candidates. What cannot be read is left empty,
+// because a user who presses Tab does not want to see an error.
 type inventory struct {
 	root         string
-	file, kernel []*cluster.Cluster
-	args         []string                   // that stand before the one to complete
-	locks        func() map[string][]string // by domain; asked for by those who need it
+	file, kernel []*cluster.Cluster         // the clusters of cluster.conf and of the kernel
+	args         []string                   // the arguments before the one to complete
+	locks        func() map[string][]string // reads the names of locks by domain, only when a source needs them
 }
 
-// source makes completions of what is known. Behind each stands, after a tab, what
-// it is.
+// source returns the candidates for a word. A candidate may be followed by a tab and its description.
 type source func(inventory) []cobra.Completion
 
-// inventoryOf reads both side by side, which needs no privilege. What does not come
-// in time is left out.
+// inventoryOf reads the clusters of the file and of the kernel at the same time. It needs no privileges. A
+// result that does not arrive within completionTime is left out.
 func inventoryOf(ctx context.Context, env *front.Env) inventory {
 	ctx, cancel := context.WithTimeout(ctx, completionTime)
 	defer cancel()
@@ -86,7 +84,7 @@ func configured(ctx context.Context, env *front.Env) []*cluster.Cluster {
 	return f.Clusters()
 }
 
-// offer collects completions, each once and the first description of each.
+// offer collects candidates. It drops names that are not safe, and keeps only the first of equal names.
 type offer struct {
 	seen map[string]bool
 	list []cobra.Completion
@@ -96,16 +94,16 @@ func (o *offer) add(name, what string) {
 	if o.seen == nil {
 		o.seen = map[string]bool{}
 	}
-	if o.seen[name] || !harmless(name) {
+	if o.seen[name] || !isShellSafe(name) {
 		return
 	}
 	o.seen[name] = true
 	o.list = append(o.list, cobra.CompletionWithDesc(name, what))
 }
 
-// harmless reports whether a shell takes a name as it stands. A file may hold any
-// text for a name, and scripts for completion have expanded what they were given.
-func harmless(name string) bool {
+// isShellSafe reports whether a name has no character that is special to a shell. A name in a file can be any
+// text, and completion scripts have been known to expand their candidates.
+func isShellSafe(name string) bool {
 	return name != "" && !strings.ContainsFunc(name, func(r rune) bool {
 		isLower, isUpper := 'a' <= r && r <= 'z', 'A' <= r && r <= 'Z'
 		return !isLower && !isUpper && !strings.ContainsRune("-_./+=0123456789", r)
@@ -135,7 +133,7 @@ func nodes(inv inventory) []cobra.Completion {
 	return o.list
 }
 
-// inCluster offers what a source has of one cluster.
+// inCluster limits a source to one cluster.
 func inCluster(name string, from source) source {
 	other := func(c *cluster.Cluster) bool { return c.Name != name }
 	return func(inv inventory) []cobra.Completion {
@@ -167,7 +165,7 @@ func lockDomains(inv inventory) []cobra.Completion {
 	return o.list
 }
 
-// lockResources are the locks of the domain that stands before.
+// lockResources are the locks of the domain that the first argument names.
 func lockResources(inv inventory) []cobra.Completion {
 	var o offer
 	if len(inv.args) > 0 {
@@ -193,7 +191,7 @@ func regions(inv inventory) []cobra.Completion {
 	return o.list
 }
 
-// runningRegions are the UUIDs and the devices of those that run.
+// runningRegions are the UUIDs and the devices of the heartbeat regions that run.
 func runningRegions(inv inventory) []cobra.Completion {
 	var o offer
 	for _, r := range inv.running() {
@@ -232,8 +230,8 @@ func devices(inv inventory) []cobra.Completion {
 	return o.list
 }
 
-// either offers what several sources have.
-func either(sources ...source) source {
+// combine returns a source that combines several sources.
+func combine(sources ...source) source {
 	return func(inv inventory) []cobra.Completion {
 		var all []cobra.Completion
 		for _, s := range sources {
@@ -243,28 +241,29 @@ func either(sources ...source) source {
 	}
 }
 
-// words offers fixed ones.
+// words returns a source of fixed candidates.
 func words(list ...cobra.Completion) source {
 	return func(inventory) []cobra.Completion { return list }
 }
 
-// operandSource returns what a word of a form is completed from.
+// operandSource returns the source for a word of a form. A word in capitals is a placeholder. Any other is a
+// verb, or several with | between them, and gets the description help.
 func operandSource(word, help string, operands []string, flags *pflag.FlagSet) source {
 	switch word {
 	case "GROUP":
-		return inTime(func() []cobra.Completion { return groupNames(flags) })
+		return withTimeLimit(func() []cobra.Completion { return groupNames(flags) })
 	case "LEVEL":
 		group, _ := os.Hostname()
 		if len(operands) > 0 {
 			group = operands[len(operands)-1]
 		}
-		return inTime(func() []cobra.Completion { return levels(flags, group) })
+		return withTimeLimit(func() []cobra.Completion { return levels(flags, group) })
 	case "NODE":
 		return nodes
 	case "PACKAGE":
-		return inTime(packageNames)
+		return withTimeLimit(packageNames)
 	case "DISK", "ID":
-		return inTime(func() []cobra.Completion { return diskNames(flags, word == "ID") })
+		return withTimeLimit(func() []cobra.Completion { return diskNames(flags, word == "ID") })
 	}
 	if word == strings.ToUpper(word) {
 		return words()
@@ -276,8 +275,8 @@ func operandSource(word, help string, operands []string, flags *pflag.FlagSet) s
 	return words(verbs...)
 }
 
-// inTime offers what read returns, or nothing when a file server keeps it waiting.
-func inTime(read func() []cobra.Completion) source {
+// withTimeLimit returns a source that calls read. It offers nothing if read takes longer than completionTime.
+func withTimeLimit(read func() []cobra.Completion) source {
 	return func(inventory) []cobra.Completion {
 		list, _ := patience.Do(context.Background(), completionTime, context.DeadlineExceeded,
 			func() ([]cobra.Completion, error) { return read(), nil })
@@ -294,7 +293,7 @@ func packageNames() []cobra.Completion {
 	return files
 }
 
-// valueOf returns the value of a flag that a program may not have.
+// valueOf returns the value of a flag, or otherwise if the flag is empty or the program has no such flag.
 func valueOf(flags *pflag.FlagSet, name, otherwise string) string {
 	if f := flags.Lookup(name); f != nil && f.Value.String() != "" {
 		return f.Value.String()
@@ -318,7 +317,7 @@ func groupNames(flags *pflag.FlagSet) []cobra.Completion {
 	return o.list
 }
 
-// levels are those that lines of a group have.
+// levels are the levels that the lines of a group name in clinit's table.
 func levels(flags *pflag.FlagSet, group string) []cobra.Completion {
 	table, _, err := cltab.Load(valueOf(flags, "cltab", cltab.DefaultPath))
 	if err != nil || len(table.Group(group)) == 0 {
@@ -337,7 +336,7 @@ func levels(flags *pflag.FlagSet, group string) []cobra.Completion {
 	return o.list
 }
 
-// diskNames are the disks that clnbd's configuration has and, if asked for, the servers.
+// diskNames are the disks in clnbd's configuration and, with servers, its servers too.
 func diskNames(flags *pflag.FlagSet, servers bool) []cobra.Completion {
 	file, _, err := config.Load(valueOf(flags, "config", config.DefaultPath))
 	if err != nil {

@@ -50,7 +50,7 @@ func TestHarmless(t *testing.T) {
 		"web": true, "a-b_c.d": true, "/dev/mapper/x": true, "cluster=web": true,
 		"": false, "a b": false, "$(reboot)": false, "`x`": false, "a;b": false, "a\tb": false, "é": false, "a'b": false,
 	} {
-		if harmless(name) != want {
+		if isShellSafe(name) != want {
 			t.Errorf("harmless(%q) is %t", name, !want)
 		}
 	}

@@ -98,7 +98,8 @@ Exit status:
 // codeNoCluster reports a file without a cluster.
 const codeNoCluster cluster.Code = "no-cluster"
 
-// noCluster returns the findings for a file without a cluster.
+// noCluster returns the findings for a file without a cluster. A configuration of Pacemaker gets one error
+// that says so. Any other file keeps its findings, or gets a warning if it has none.
 func noCluster(name string, f *conf.File, findings conf.Findings) conf.Findings {
 	v := cluster.Violation{
 		Code: codeNoCluster, Severity: cluster.SeverityWarning,
@@ -115,8 +116,8 @@ func noCluster(name string, f *conf.File, findings conf.Findings) conf.Findings 
 	return conf.Findings{v.At(name, 1, 1)}
 }
 
-// warnOfDisks prints a warning for each cluster whose heartbeat regions are not all on a
-// disk that is theirs. It returns the number of warnings.
+// warnOfDisks prints a warning for each cluster for which this machine cannot find the volumes of all
+// heartbeat regions. It returns the number of warnings.
 func warnOfDisks(ctx context.Context, w io.Writer, f *conf.File) (warnings int) {
 	for _, c := range f.Clusters() {
 		if _, err := child.FindVolumes(ctx, "/", cluster.RegionNames(c.Regions)); err != nil {
@@ -134,7 +135,7 @@ type CheckReport struct {
 	Warnings int           `json:"warnings"`
 	Findings conf.Findings `json:"findings"`
 	Clusters []string      `json:"clusters"`
-	// KernelFaults are those of the running kernel that can hang or fence a cluster of the file.
+	// KernelFaults are the faults of the running kernel that can hang or fence a cluster of the file.
 	KernelFaults []kernelfault.Fault `json:"kernel_faults"`
 	// Host are warnings about what keeps this machine out of the cluster.
 	Host cluster.Findings `json:"host,omitempty"`
@@ -142,7 +143,7 @@ type CheckReport struct {
 	Settings file.Findings `json:"settings,omitempty"`
 }
 
-// kernelFaults returns what the running kernel would do to the clusters of a file.
+// kernelFaults returns the known faults of the running kernel that affect the clusters of a file.
 func kernelFaults(env *front.Env, f *conf.File) ([]kernelfault.Fault, error) {
 	var concerns []kernelfault.Concern
 	for _, c := range f.Clusters() {
@@ -166,7 +167,7 @@ func newCheckReport(f *conf.File, findings conf.Findings) CheckReport {
 	return r
 }
 
-// printFindings prints one line a finding, then a line that sums them up.
+// printFindings prints a line for each finding, and then a summary.
 func printFindings(w io.Writer, name string, f *conf.File, r CheckReport) error {
 	for _, fault := range r.KernelFaults {
 		if _, err := fmt.Fprintf(w, "%s: warning: %s\n", name, fault); err != nil {
@@ -187,7 +188,7 @@ func printFindings(w io.Writer, name string, f *conf.File, r CheckReport) error 
 	return printMachine(w, "the settings of this machine", r.Settings)
 }
 
-// printMachine prints what is wrong on this machine, and sums it up.
+// printMachine prints warnings about this machine and their number, or nothing if there are none.
 func printMachine(w io.Writer, what string, findings cluster.Findings) error {
 	if err := cli.PrintFindings(w, findings); err != nil {
 		return err
@@ -199,15 +200,15 @@ func printMachine(w io.Writer, what string, findings cluster.Findings) error {
 	return err
 }
 
-// Codes of what keeps this machine out of a cluster whose file is right.
+// The codes of problems that keep this machine out of a cluster although the file is valid.
 const (
 	codeNoLocalNode  cluster.Code = "no-local-node" // no node is this machine, or several are
 	codeLocalAddress cluster.Code = "local-address" // the node of this machine has another machine's address
 )
 
-// hostFindings returns what online and the service refuse on this machine, though the
-// configuration is right: no node is this machine, or a line of the file with the heartbeats
-// names no volume. All are warnings: the same file can be right on another machine.
+// hostFindings returns the problems that would make online or the service fail on this machine although the
+// configuration is valid: no node is this machine, or a line of /etc/ocfs2/heartbeats names no volume. All
+// are warnings, because the same file can be right on another machine.
 func hostFindings(env *front.Env, f *conf.File) (cluster.Findings, error) {
 	name := env.Path(env.Config)
 	findings := cluster.Findings{}
@@ -222,7 +223,7 @@ func hostFindings(env *front.Env, f *conf.File) (cluster.Findings, error) {
 	return findings, err
 }
 
-// localNode reports why online would not know which node this machine is.
+// localNode checks that online could tell which node this machine is. If not, wrong is true and v says why.
 func localNode(env *front.Env, f *conf.File) (v cluster.Violation, wrong bool) {
 	err := libo2cb.CheckHost(env.Options(true), f)
 	v = cluster.Violation{
@@ -233,7 +234,8 @@ func localNode(env *front.Env, f *conf.File) (v cluster.Violation, wrong bool) {
 	if e, is := errors.AsType[*cluster.LocalNodeError](err); is {
 		v.Found = fmt.Sprintf("%v, %q", e.Err, e.Hostname)
 		v.Expected = "one node with that name; the nodes are " + strings.Join(e.Nodes, ", ")
-		twice := errors.Is(err, cluster.ErrTwoLocalNodes) && len(slices.Compact(e.Nodes)) == 1 // an error of the file
+		// A cluster without nodes, or a name that occurs twice, is a problem of the file and not of this machine.
+		twice := errors.Is(err, cluster.ErrTwoLocalNodes) && len(slices.Compact(e.Nodes)) == 1
 		return v, len(e.Nodes) > 0 && !twice
 	}
 	if e, is := errors.AsType[*libo2cb.UnknownNodeError](err); is {
@@ -242,7 +244,7 @@ func localNode(env *front.Env, f *conf.File) (v cluster.Violation, wrong bool) {
 		v.Expected = "one of " + strings.Join(e.Known, ", ")
 		return v, true
 	}
-	if e, is := errors.AsType[*libo2cb.LocalAddressError](err); is && env.Root == "/" { // the addresses are this machine's
+	if e, is := errors.AsType[*libo2cb.LocalAddressError](err); is && env.Root == "/" { // only without --root are the addresses those of the checked machine
 		v.Code = codeLocalAddress
 		v.Found = fmt.Sprintf("node %s is this machine, but %s is not one of its addresses",
 			e.Node.Name, e.Node.Address)
@@ -253,20 +255,23 @@ func localNode(env *front.Env, f *conf.File) (v cluster.Violation, wrong bool) {
 	return v, false
 }
 
-// errNotFixed ends a fmt --fix that nobody agreed to.
+// errNotFixed ends a fmt --fix that the user has not confirmed.
 var errNotFixed = errors.New("nothing was changed; use --yes to write it without a prompt")
 
-// spelled is a file whose text may be in another form than its plain one.
-type spelled struct {
-	name  string
-	look  func(name string, text []byte) (plain []byte, findings []conf.Finding)
+// fixableFile is a file that fmt --fix can convert to its plain form: the same content without what the C tools
+// cannot read, such as Windows line ends or UTF-16.
+type fixableFile struct {
+	name string
+	// parse returns the plain form of the text, and its findings.
+	parse func(name string, text []byte) (plain []byte, findings []conf.Finding)
+	// write replaces the named file with its plain form.
 	write func(context.Context, string) error
 }
 
 // fixForms writes the plain form of the files that the arguments name, after showing
 // what changes.
 func fixForms(ctx context.Context, env *front.Env, args []string, yes bool) error {
-	files, err := spelledFiles(env, args)
+	files, err := fixableFiles(env, args)
 	if err != nil {
 		return err
 	}
@@ -278,9 +283,9 @@ func fixForms(ctx context.Context, env *front.Env, args []string, yes bool) erro
 	return nil
 }
 
-// spelledFiles returns the named file; without one the configuration and, if it is
-// there, the settings file.
-func spelledFiles(env *front.Env, args []string) ([]spelled, error) {
+// fixableFiles returns the file that args names. Without an argument it returns cluster.conf and, if it
+// exists, the settings file.
+func fixableFiles(env *front.Env, args []string) ([]fixableFile, error) {
 	name := env.FileName(args)
 	if name == cli.StandardInput {
 		return nil, errors.New("fmt --fix cannot write to standard input: name a file")
@@ -289,35 +294,35 @@ func spelledFiles(env *front.Env, args []string) ([]spelled, error) {
 	if err != nil {
 		return nil, err
 	}
-	settings := spelled{set, lookAtSettings, file.PlainFile}
+	settings := fixableFile{set, parseSettings, file.PlainFile}
 	if len(args) > 0 && (name == set || filepath.Base(args[0]) == "o2cb") {
 		settings.name = name
-		return []spelled{settings}, nil
+		return []fixableFile{settings}, nil
 	}
-	files := []spelled{{name, lookAtConfiguration, conf.PlainFile}}
+	files := []fixableFile{{name, parseConfiguration, conf.PlainFile}}
 	if _, err := os.Stat(set); len(args) == 0 && err == nil {
 		files = append(files, settings)
 	}
 	return files, nil
 }
 
-func lookAtConfiguration(name string, text []byte) ([]byte, []conf.Finding) {
+func parseConfiguration(name string, text []byte) ([]byte, []conf.Finding) {
 	f, findings := conf.Parse(name, text)
 	return f.Plain(), findings
 }
 
-func lookAtSettings(name string, text []byte) ([]byte, []conf.Finding) {
+func parseSettings(name string, text []byte) ([]byte, []conf.Finding) {
 	_, findings := file.Parse(name, text)
 	return file.Plain(text), findings
 }
 
-// fixForm writes the plain form of one file.
-func fixForm(ctx context.Context, env *front.Env, f spelled, yes bool) error {
+// fixForm shows how the plain form of a file differs, asks unless yes is set, and writes it.
+func fixForm(ctx context.Context, env *front.Env, f fixableFile, yes bool) error {
 	_, text, err := env.Text(ctx, f.name)
 	if err != nil {
 		return fmt.Errorf("cannot fix the file's format: %w", err)
 	}
-	plain, findings := f.look(f.name, text)
+	plain, findings := f.parse(f.name, text)
 	if bytes.Equal(text, plain) {
 		_, err := fmt.Fprintf(env.Std.Out, "%s: nothing to fix\n", f.name)
 		return err
@@ -327,7 +332,7 @@ func fixForm(ctx context.Context, env *front.Env, f spelled, yes bool) error {
 			fmt.Fprintf(env.Std.Out, "%s: %s\n", each.Pos, each.Found)
 		}
 	}
-	decoded, _ := textfile.Decode(string(text)) // no terminal shows those differences
+	decoded, _ := textfile.Decode(string(text)) // a diff cannot show differences in the encoding
 	if _, err := env.Std.Out.Write(diff.Diff(f.name, []byte(decoded), f.name+" (fixed)", plain)); err != nil {
 		return err
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 )
 
-// introduction is what the C init script says, of which scripts know the words.
+// introduction is the text of the C init script. Scripts expect its exact words.
 const introduction = `Configuring the O2CB driver.
 
 This will configure the on-boot properties of the O2CB driver.
@@ -23,53 +23,54 @@ will abort.
 
 `
 
-// dialogue holds an interview at a terminal, or with a script that answers as if it
-// were one.
+// dialogue asks the questions of configure. The answers come from a terminal, or from a script that imitates
+// one.
 type dialogue struct {
-	in   *bufio.Reader
-	out  io.Writer // prompts
-	err  io.Writer // what is wrong with an answer
-	with *file.Interview
+	in        *bufio.Reader
+	out       io.Writer // prompts
+	err       io.Writer // has the questions, and checks the answers
+	interview *file.Interview
 
-	// script is that the answers come from a program. It cannot answer again, so that
-	// a refused answer ends the dialogue.
+	// script is true if the answers come from a program. A program cannot correct an answer, so a refused answer
+	// ends the dialogue.
 	script bool
-	line   int // of the answers that were read
+	line   int // the number of answers read so far
 }
 
-// hold asks until all is answered. The end of the input counts as Enter, as with the
-// C init script. Ctrl-C ends the process: nothing was begun that it must not end.
+// hold asks all questions, and returns the answers. The end of the input counts as Enter, as with the C init
+// script. Ctrl-C ends the process, which is safe because nothing has been changed yet.
 func (d *dialogue) hold() (file.Answers, error) {
 	if _, err := io.WriteString(d.out, introduction); err != nil {
 		return file.Answers{}, err
 	}
-	for !d.with.Done() {
-		if _, err := io.WriteString(d.out, cli.Visible(d.with.Prompt())); err != nil {
+	for !d.interview.Done() {
+		if _, err := io.WriteString(d.out, cli.Visible(d.interview.Prompt())); err != nil {
 			return file.Answers{}, err
 		}
 		if err := d.answer(); err != nil {
 			return file.Answers{}, err
 		}
 	}
-	return d.with.Answers(), nil
+	return d.interview.Answers(), nil
 }
 
-// answer reads one answer, and says so when it is none.
+// answer reads the answer to the current question. If the answer is not valid, it prints why, and the
+// question stays open.
 func (d *dialogue) answer() error {
-	text, early := d.with.Pending()
+	text, early := d.interview.Pending() // an answer that was read earlier may belong to this question
 	if !early {
 		var err error
 		text, err = d.in.ReadString('\n')
 		d.line++
 		switch {
 		case errors.Is(err, io.EOF) && text == "":
-			d.with.Keep()
+			d.interview.Keep()
 			return nil
 		case err != nil && !errors.Is(err, io.EOF):
 			return fmt.Errorf("read the answer: %w", err)
 		}
 	}
-	note, wrong := d.with.Answer(text)
+	note, wrong := d.interview.Answer(text)
 	if note != "" {
 		fmt.Fprintf(d.err, "o2cb_ctl: %s\n", cli.Visible(note))
 	}

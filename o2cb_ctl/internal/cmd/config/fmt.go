@@ -62,8 +62,8 @@ Exit status:
 	return cmd
 }
 
-// rewrite writes the canonical form of a file over it. The library takes a missing
-// file for an empty one, and would lock it in vain.
+// rewrite replaces a file with its canonical form. It first checks that the file exists, because the library
+// would lock a missing file and treat it as empty.
 func rewrite(ctx context.Context, name string, args []string) error {
 	if _, err := os.Stat(name); err != nil {
 		return front.Unread(name, args, err)
@@ -71,7 +71,7 @@ func rewrite(ctx context.Context, name string, args []string) error {
 	return conf.FormatFile(ctx, name)
 }
 
-// format prints the canonical form of a file, or how it differs from what is there.
+// format prints the canonical form of a file or, with showDiff, how the file differs from it.
 func format(ctx context.Context, env *front.Env, name string, args []string, showDiff bool) error {
 	f, _, err := env.Read(ctx, args)
 	if err != nil {

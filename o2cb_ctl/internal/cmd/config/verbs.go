@@ -1,7 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package config has the verbs about the files of a cluster: check, fmt, export, import
-// and configure. What they read and write is package libo2cb/conf's and libo2cb/settings's.
+// Package config implements the verbs for the files of a cluster: check, fmt, export, import and configure.
+//
+// There are two files. The configuration, cluster.conf, lists the clusters and their nodes; package
+// libo2cb/conf reads and writes it. The settings, /etc/default/o2cb or /etc/sysconfig/o2cb, have the timeouts
+// and say what starts at boot; package libo2cb/settings, imported as file, reads and writes them. A finding
+// is an error or a warning about a file. The C tools and the C init script are those of ocfs2-tools.
 package config
 
 import (

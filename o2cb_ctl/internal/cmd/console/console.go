@@ -4,7 +4,7 @@
 // cluster, and keys that act on the selected line.
 //
 // gather.go reads the state, screen.go draws it, and model.go connects them and has the keys' commands.
-// A key never changes anything itself: it runs a command that a person can type as well, and asks before.
+// A key never changes anything itself: it runs a command that the user could also type, and asks first.
 package console
 
 import (
@@ -57,8 +57,8 @@ Exit status:
 	}
 }
 
-// execute runs a program of this binary on the terminal and keeps what it printed until a person has
-// read it.
+// execute runs one of our programs on the terminal. Its output stays on the screen until the user presses
+// Enter.
 func execute(words []string) tea.Cmd {
 	// The words are arguments of the shell, not part of its script. An ordinary user has no sbin in the path.
 	const script = `PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin

@@ -26,29 +26,33 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/verdict"
 )
 
-// state is what the kernel and clinit say at once.
+// state is the part of the screen that the kernel and clinit can provide without delay.
 type state struct {
-	known   bool // false until the first look has ended
+	known   bool // false until the first call of look has returned
 	host    string
-	cluster string // "": none is online
+	cluster string // empty if no cluster is online
 	nodes   []line
 	volumes []line
 	groups  []line
 	locks   []line
-	// clinitLocks are many, and rarely of interest.
+	// clinitLocks are the locks of the service manager clinit. They are hidden by default, because there are many
+	// and they are rarely of interest.
 	clinitLocks []line
 }
 
-// line is a row of a table. Its first cell is the name of the thing.
+// line is a row of a table. Its first cell is the name of the node, volume, group or lock. A row with only
+// one cell is an error message.
 type line []string
 
-// later is what takes seconds to find out. A field is nil until its first result has arrived.
+// later holds the results that take seconds to compute: the verdict of status and the checks of doctor. A
+// field is nil until its first result has arrived.
 type later struct {
 	judged   *verdict.Cluster
 	examined []doctor.Result
 }
 
-// noticed returns the problems of the verdict, and then what else the doctor has found.
+// noticed returns the problems of the verdict, followed by the other problems that doctor has found. Each row
+// has the name of the check, the problem and its fix.
 func (l later) noticed() (lines []line) {
 	var problems []verdict.Problem
 	if l.judged != nil {
@@ -79,6 +83,7 @@ func look(ctx context.Context, env *front.Env, sizes *sizes) state {
 	if c := status.Cluster; c != nil && status.Online {
 		s.cluster = c.Name
 		for _, n := range c.Nodes {
+			// The third cell is the node's state, which tables fills in from the verdict.
 			s.nodes = append(s.nodes, line{n.Name, fmt.Sprintf("%s:%d", n.Address, n.Port), "…", network(n)})
 		}
 	}
@@ -123,6 +128,7 @@ func lookAtGroups(env *front.Env) []line {
 	return groups
 }
 
+// lookAtLocks returns a row for each lock, with those of clinit in a separate list.
 func lookAtLocks(report libo2cb.LockReport) (locks, clinitLocks []line) {
 	for _, domain := range report.Plain().Domains {
 		list := &locks
@@ -137,10 +143,11 @@ func lookAtLocks(report libo2cb.LockReport) (locks, clinitLocks []line) {
 	return locks, clinitLocks
 }
 
-// judge returns the verdict. It reads the disks, and asks the other nodes only after a difference.
+// judge returns the verdict of status. It reads the disks. It asks the other nodes only if their
+// configuration has differed before.
 func judge(ctx context.Context, env *front.Env) verdict.Cluster {
 	c, err := verdict.Take(ctx, verdict.Options{System: env.Options(false), Recheck: true})
-	if err != nil { // look shows it
+	if err != nil { // look shows the same error
 		c.Verdict = verdict.NotKnown
 	}
 	return c
@@ -156,12 +163,13 @@ func examine(ctx context.Context, env *front.Env) []doctor.Result {
 	return report.Results
 }
 
-// sizes knows how full the volumes are. statfs(2) takes a lock of the cluster, so it hangs while a node is dying.
-// The screen matters most at that time, and must not wait for it.
+// sizes caches how full the volumes are, and measures them in the background. statfs(2) takes a cluster lock,
+// so it hangs while a node is dying. The screen matters most at that time, and must not wait for it.
 type sizes struct {
 	measure func(path string) string
 
-	// mu guards both maps, by path. A path is pending while its one measurement runs.
+	// mu guards both maps, whose keys are mount points. A path is pending while it is being measured, so that
+	// there is only one measurement at a time.
 	mu      sync.Mutex
 	known   map[string]string
 	pending map[string]bool

@@ -15,28 +15,30 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/verdict"
 )
 
-// model is the screen and what a person has typed.
+// model is the state of the console. It implements tea.Model: Update handles keys and new data, and View
+// draws the screen.
 type model struct {
 	width, height int
 	now           state
 	later         later
 	at            item // the selected line
 	root          bool // this user may change something
-	help          bool
-	allLocks      bool // also those of clinit
+	help          bool // the list of keys is shown instead of the tables
+	allLocks      bool // the locks of clinit are shown too
 	scrolled      int  // by how many lines the view has moved away from the selected line
 
-	pending action // whose question is open; its key is "" without one
+	pending action // the action that waits for an answer; its key is "" if there is none
 	typed   string // the answer so far
-	note    string // the last line but one
+	note    string // a message above the last line of the screen
 
+	// These functions read the cluster and run commands. Tests replace them.
 	gather  func() state
 	judge   func() verdict.Cluster
 	examine func() []doctor.Result
 	execute func([]string) tea.Cmd // runs a command on the whole terminal
 }
 
-// Messages.
+// The messages that Update receives: the results of gather, judge and examine, and the end of a command.
 type (
 	gathered state
 	judged   verdict.Cluster
@@ -44,7 +46,7 @@ type (
 	finished struct{ err error }
 )
 
-// pause is the time between two looks.
+// The pauses between two calls of gather, judge and examine.
 const (
 	pause        = time.Second
 	pauseJudge   = 2 * time.Second
@@ -62,8 +64,9 @@ func (m *model) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
 		m.width, m.height = msg.Width, msg.Height
 	case gathered:
 		m.now = state(msg)
+		// If the selected line has gone, select the first one.
 		if all := items(m.now); len(all) > 0 && !slices.Contains(all, m.at) {
-			if m.pending.key != "" && m.pending.needsName() { // the yes must not go to another line
+			if m.pending.key != "" && m.pending.needsName() { // the user's "yes" must not apply to another line
 				m.pending = action{}
 				m.note = cli.Visible(m.at.name) + " is gone: nothing was changed"
 			}
@@ -130,7 +133,8 @@ func (m *model) press(key tea.KeyPressMsg) tea.Cmd {
 	return m.begin(actions()[i])
 }
 
-// begin runs a command that only reads, or asks.
+// begin handles the key of an action. It runs a command that only reads at once, and opens a question for any
+// other.
 func (m *model) begin(a action) tea.Cmd {
 	if a.needsName() {
 		m.scrolled = 0 // show the line that the command is about
@@ -187,7 +191,8 @@ func (m *model) step(by int) {
 	m.at, m.scrolled = all[next], 0
 }
 
-// scroll moves the view by some lines, but not beyond the first or the last one.
+// scroll moves the view by some lines, but not beyond the first or the last one. It stores the distance that
+// the view has really moved, so that scrolling back takes effect at once.
 func (m *model) scroll(by int) {
 	body, place := m.body()
 	room := bodyHeight(m.height)
@@ -198,7 +203,7 @@ func (m *model) scroll(by int) {
 // page is how far a page key scrolls. Two pages overlap, because "… more" hides a line.
 func (m *model) page() int { return max(1, bodyHeight(m.height)-2) }
 
-// body returns all lines between the title and the foot, and which of them is selected.
+// body returns all lines between the title and the foot, and the index of the selected one.
 func (m *model) body() (lines []string, place int) {
 	if m.help {
 		return helpText(), 0
@@ -217,6 +222,7 @@ func (m *model) View() tea.View {
 	return v
 }
 
+// text returns the whole screen. It is empty until the size of the terminal is known.
 func (m *model) text() string {
 	if m.width == 0 || m.height == 0 {
 		return ""
@@ -268,14 +274,14 @@ const (
 	noticed
 )
 
-// action is what a key does: the command NAME stands for the selected thing, and WORD for what the person
-// types.
+// action is the command that a key runs. In the command, NAME stands for the selected node or group, and WORD
+// for what the user types.
 type action struct {
 	key     string
-	does    string
-	on      section  // the kind of thing that has to be selected; any, if the command has no NAME
+	does    string   // its description in the list of keys
+	on      section  // the kind of line that must be selected; unused if the command has no NAME
 	command []string // the program and its arguments
-	asks    string   // what WORD is
+	asks    string   // the prompt for WORD; empty if the question is only a confirmation
 	reads   bool     // it changes nothing, so there is no question
 }
 
@@ -300,7 +306,7 @@ func actions() []action {
 	}
 }
 
-// with returns the command for the selected thing and the word that was typed.
+// with returns the command with name in place of NAME, and word in place of WORD.
 func (a action) with(name, word string) []string {
 	words := make([]string, len(a.command))
 	for i, w := range a.command {
@@ -315,5 +321,5 @@ func (a action) with(name, word string) []string {
 	return words
 }
 
-// needsName reports whether the command is about the selected thing.
+// needsName reports whether the command applies to the selected line.
 func (a action) needsName() bool { return a.command[len(a.command)-1] == "NAME" }

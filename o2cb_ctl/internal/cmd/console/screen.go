@@ -25,7 +25,7 @@ type table struct {
 	on     section
 	header line
 	lines  []line
-	empty  string // what is there if there are no lines; "": leave the table out
+	empty  string // the text to show if there are no lines; "" omits the table
 }
 
 // tables returns the parts of the screen, from the top.
@@ -33,6 +33,7 @@ func tables(s state, l later) []table {
 	if !s.known {
 		return nil
 	}
+	// Fill in each node's state, the third cell, once the verdict has arrived.
 	members := make([]line, len(s.nodes))
 	for i, n := range s.nodes {
 		members[i] = slices.Clone(n)
@@ -61,7 +62,7 @@ func items(s state) []item {
 		}
 	}
 	for _, g := range s.groups {
-		if len(g) > 1 {
+		if len(g) > 1 { // a single cell is an error message
 			all = append(all, item{groups, g[0]})
 		}
 	}
@@ -75,7 +76,8 @@ var (
 	selected = lipgloss.NewStyle().Reverse(true)
 )
 
-// draw returns the tables as lines of at most width columns, and which of them is the selected one.
+// draw returns the tables as lines of at most width columns, and the index of the line of the selected item
+// at.
 func draw(all []table, at item, width int) (text []string, place int) {
 	for _, t := range all {
 		if len(t.lines) == 0 && t.empty == "" {
@@ -105,7 +107,8 @@ func draw(all []table, at item, width int) (text []string, place int) {
 	return text, place
 }
 
-// wrapAll returns the findings, each with its fix below it, in lines that fit.
+// wrapAll wraps the rows of problems to the width of the screen. Each fix begins a new line, and only the
+// first line has the name of the check.
 func wrapAll(found []line, width int) []line {
 	name := 0
 	for _, f := range found {
@@ -115,6 +118,7 @@ func wrapAll(found []line, width int) []line {
 	for _, f := range found {
 		label := f[0]
 		for _, text := range f[1:] {
+			// The margin and the gap between the columns take up 4 columns. The text gets at least 10.
 			for _, part := range strings.Split(ansi.Wordwrap(cli.Visible(text), max(10, width-name-4), ""), "\n") {
 				if part != "" {
 					lines, label = append(lines, line{label, part}), ""
@@ -125,21 +129,24 @@ func wrapAll(found []line, width int) []line {
 	return lines
 }
 
-// widest is how many columns a cell may take, unless it is the last one.
-const widest = 36
+// maxCellWidth is how many columns a cell may take, unless it is the last one.
+const maxCellWidth = 36
 
+// columns returns the width of each column of a table. The last cell of a row with several cells is not
+// padded, and does not count.
 func columns(t table) []int {
 	widths := make([]int, len(t.header))
 	for _, l := range append([]line{t.header}, t.lines...) {
 		for i, cell := range l {
 			if i < len(widths) && (i < len(l)-1 || len(l) == 1) {
-				widths[i] = min(widest, max(widths[i], lipgloss.Width(cli.Visible(cell))))
+				widths[i] = min(maxCellWidth, max(widths[i], lipgloss.Width(cli.Visible(cell))))
 			}
 		}
 	}
 	return widths
 }
 
+// row formats the cells of a line in columns of the given widths, with two spaces between them.
 func row(l line, widths []int) string {
 	var b strings.Builder
 	for i, cell := range l {
@@ -166,16 +173,20 @@ func clip(text string, width int) string {
 	return string(runes) + "…"
 }
 
-// bodyHeight is how many lines a terminal has between the title and the foot.
+// bodyHeight returns how many lines are left for the tables. The title and the foot take two lines each, and
+// one stays empty.
 func bodyHeight(height int) int { return max(1, height-5) }
 
-// firstLine returns which line is at the top. Unless the user has scrolled, the selected one is in the middle.
+// firstLine returns the index of the line at the top of the view. lines is the number of all lines, place the
+// index of the selected one, and room the height of the view. Unless the user has scrolled, the selected line
+// is in the middle.
 func firstLine(lines, place, scrolled, room int) int {
 	limit := func(first int) int { return max(0, min(first, lines-room)) }
 	return limit(limit(place-room/2) + scrolled)
 }
 
-// window returns the lines that fit, and says how many follow.
+// window returns the lines of body that fit into room. If more follow, a remark replaces the last line,
+// unless that is the selected one.
 func window(body []string, place, scrolled, width, room int) []string {
 	if len(body) <= room {
 		return body

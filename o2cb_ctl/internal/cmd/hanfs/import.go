@@ -64,7 +64,7 @@ Exit status:
 					strings.Join(files, ", "))
 			}
 			i.state = path.Join(path.Dir(strings.Fields(i.exports[0])[0]), ".hanfs")
-			if err := i.named([]string{i.name}); err != nil {
+			if err := i.setName([]string{i.name}); err != nil {
 				return err
 			}
 			if i.namespace {
@@ -79,20 +79,23 @@ Exit status:
 	return cmd
 }
 
-// importer gathers a package from its files.
+// importer collects the settings of one package from the files of Serviceguard's NFS toolkit.
 type importer struct {
 	server
-	line  *regexp.Regexp
-	notes []string
+	line  *regexp.Regexp // matches an assignment
+	notes []string       // a message for each setting that is not imported
 }
 
-// assignment is NAME[3]="value" of a shell or "path/NAME value" of a modular package.
+// assignment matches NAME[3]="value" of a shell script, and "path/NAME value" of a modular package. Its
+// groups are the name, the optional index, and the value in double quotes, in single quotes or without
+// quotes.
 const assignment = `^(?:[\w/]*/)?([A-Za-z]\w*)(\[\w+\])?(?:=|\s+)(?:"([^"]*)"|'([^']*)'|(\S+))\s*(?:#.*)?$`
 
-// read takes in a file. The lines of a program among the assignments are passed over.
+// read imports the assignments in the text of a file. It skips all other lines, such as the code of a control
+// script.
 func (i *importer) read(file, plain string) {
 	var settings []setting
-	last := map[string]int{} // the line that sets an element of an array last
+	last := map[string]int{} // for each variable or array element, the last line that sets it
 	for number, line := range strings.Split(plain, "\n") {
 		if m := i.line.FindStringSubmatch(strings.TrimSpace(textfile.PlainBlanks(line))); m != nil {
 			settings = append(settings, setting{line: number + 1, name: m[1], index: m[2], value: m[3] + m[4] + m[5]})
@@ -101,10 +104,11 @@ func (i *importer) read(file, plain string) {
 	}
 	for _, s := range settings {
 		var why string
+		// XFS is the array of exports. An element that a later line overwrites was never exported.
 		if final := last[s.name+s.index]; s.name == "XFS" && s.index != "" && final != s.line {
 			why = fmt.Sprintf("line %d sets %s%s again", final, s.name, s.index)
 		} else {
-			why = i.take(strings.ToUpper(s.name), s.value)
+			why = i.importSetting(strings.ToUpper(s.name), s.value)
 		}
 		if why != "" {
 			i.notes = append(i.notes, fmt.Sprintf("%s:%d: %s is not imported: %s", file, s.line, s.name, why))
@@ -118,8 +122,8 @@ type setting struct {
 	name, index, value string
 }
 
-// dropped says why a setting has no place here.
-var dropped = map[string]string{
+// dropReasons has the reasons why some settings of the toolkit are not imported.
+var dropReasons = map[string]string{
 	"VG": onVolume, "LV": onVolume, "FS": onVolume, "FS_NAME": onVolume, "FS_DIRECTORY": onVolume, "FS_TYPE": onVolume,
 	"FS_MOUNT_OPT": onVolume, "FS_UMOUNT_OPT": onVolume, "FS_FSCK_OPT": onVolume, "VGCHANGE": onVolume,
 	"LOCK_MIGRATION": always, "NFS_FLM_HOLDING_DIR": always, "FLM_HOLDING_DIR": always,
@@ -137,8 +141,8 @@ const (
 	monitored = "hanfs monitor does this without a setting"
 )
 
-// take takes over a setting, or says why not.
-func (i *importer) take(name, value string) string {
+// importSetting imports a setting and returns "", or returns the reason why it is not imported.
+func (i *importer) importSetting(name, value string) string {
 	switch name {
 	case "XFS":
 		exports, err := convertExport(value)
@@ -146,20 +150,20 @@ func (i *importer) take(name, value string) string {
 			return err.Error()
 		}
 		for _, export := range exports {
-			i.exports = added(i.exports, export)
+			i.exports = appendUnique(i.exports, export)
 		}
 	case "IP", "IP_ADDRESS":
-		i.addresses = added(i.addresses, value)
+		i.addresses = appendUnique(i.addresses, value)
 	case "PACKAGE_NAME":
 		i.name = value
 	case "NODE_NAME":
 		if value != "*" { // any node
-			i.prefer = added(i.prefer, value)
+			i.prefer = appendUnique(i.prefer, value)
 		}
 	case "MONITOR_INTERVAL":
 		i.interval = value
 	default:
-		if why := dropped[name]; why != "" {
+		if why := dropReasons[name]; why != "" {
 			return why
 		}
 		return "hanfs has no such setting"
@@ -167,15 +171,16 @@ func (i *importer) take(name, value string) string {
 	return ""
 }
 
-// added returns a list with a value that it may have already: two files of one package repeat each other.
-func added(list []string, value string) []string {
+// appendUnique appends value unless the list has it already. Two files of one package can repeat a setting.
+func appendUnique(list []string, value string) []string {
 	if slices.Contains(list, value) {
 		return list
 	}
 	return append(list, value)
 }
 
-// exportOperand is CLIENT:DIRECTORY, or a directory alone. The client may be a network.
+// exportOperand matches CLIENT:DIRECTORY, or a directory alone. The client may be a network. Its groups are
+// the client and the directory.
 var exportOperand = lazy.Regexp(`^(?:([^/]*(?:/[0-9.]+)?):)?(/.*)$`)
 
 // convertExport converts the arguments of exportfs, "-o OPTIONS CLIENT:DIRECTORY…", to values of EXPORT. A directory without
@@ -205,6 +210,8 @@ func convertExport(value string) ([]string, error) {
 		if m == nil || word[0] == '-' {
 			return nil, fmt.Errorf("%q does not name a directory", word)
 		}
+		// A directory without a client would be exported to every machine. Beside others that have one, that is
+		// probably a mistake.
 		if m[1] == "" && !strings.HasPrefix(word, ":") && strings.Contains(strings.Join(words, " "), ":/") {
 			return nil, fmt.Errorf("%s has no client, unlike the other directories: write CLIENT:%s, or *:%[2]s for every machine", word, word)
 		}

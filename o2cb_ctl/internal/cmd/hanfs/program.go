@@ -1,6 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package hanfs has the command line of hanfs(8), and the verb hanfs of o2cb_ctl.
+// Package hanfs has the command line of hanfs(8), and the verb hanfs of o2cb_ctl, which generates its
+// settings. Package init/hanfs does the work.
+//
+// hanfs is an NFS server that moves between the nodes of a cluster. A package is one such server, with its
+// addresses and exports. It is described in two files: its settings are in /etc/hanfs/PACKAGE.conf, and its
+// lines in the table /etc/cltab make the service manager clinit run it.
 package hanfs
 
 import (
@@ -22,7 +27,7 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 )
 
-// Verbs returns the verbs.
+// Verbs returns the verb hanfs of o2cb_ctl.
 func Verbs() []*cobra.Command { return []*cobra.Command{newHanfs()} }
 
 // Name is the name of the program.
@@ -33,7 +38,7 @@ type call struct {
 	cli.Streams
 	cmd   *cobra.Command
 	force bool
-	root  bool
+	root  bool // this process runs as root
 }
 
 func newCall(std cli.Streams) *call {
@@ -62,7 +67,7 @@ hanfs clients PACKAGE  list its clients and their locks`,
 	return c
 }
 
-// Program returns the program, to complete and describe it.
+// Program returns the command hanfs, for shell completion and documentation.
 func Program() *cobra.Command { return newCall(cli.Streams{}).cmd }
 
 // Run runs hanfs and returns its exit status. It catches no signal: a package can be stopped or started
@@ -87,6 +92,7 @@ func (c *call) log(message string) {
 	}
 }
 
+// do carries out "hanfs VERB PACKAGE", and returns the exit status.
 func (c *call) do(words []string) (int, error) {
 	switch {
 	case len(words) == 0:
@@ -161,7 +167,7 @@ Exit status:
 			ctx, cancel := context.WithCancel(cmd.Context())
 			defer cancel()
 			go func() {
-				// A monitor that is killed cannot end its helper.
+				// hanfs monitor runs this command, and cannot end it if it is killed. So exit when the parent changes.
 				for parent := os.Getppid(); os.Getppid() == parent && patience.Sleep(ctx, time.Second) == nil; {
 				}
 				cancel()

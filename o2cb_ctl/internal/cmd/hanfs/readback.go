@@ -12,7 +12,9 @@ import (
 	"github.com/o2cb-go/o2cb/init/hanfs"
 )
 
-// readBack returns an error unless the real reader of one of the two files finds the server's values in it.
+// readBack checks the text that print would write, by parsing it as hanfs or, with table, as clinit would. It
+// fails if the parser refuses the text or finds other values than those of s, for example because of a quote
+// or a comment character.
 func (s server) readBack(table bool) error {
 	if table {
 		return s.readBackTable()
@@ -40,6 +42,7 @@ func (s server) readBack(table bool) error {
 		slices.Concat(addresses, exports, []string{state}))
 }
 
+// readBackTable checks the lines for /etc/cltab, in which only the preferred nodes can be wrong.
 func (s server) readBackTable() error {
 	table, findings := cltab.Parse(cltab.DefaultPath, s.table())
 	if len(findings.Errors()) > 0 {

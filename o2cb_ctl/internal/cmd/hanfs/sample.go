@@ -13,16 +13,16 @@ import (
 	"github.com/o2cb-go/o2cb/init/hanfs"
 )
 
-// server is an NFS server that moves between nodes, for its two files have it.
+// server describes an NFS server that moves between nodes. It has the values for its two files.
 type server struct {
 	name      string
 	addresses []string // perhaps with /LENGTH and @INTERFACE
 	exports   []string // DIRECTORY CLIENT(OPTIONS)…
-	state     string   // directory
-	v3        bool
-	namespace bool
-	interval  string // seconds
-	prefer    []string
+	state     string   // the directory that records which clients hold locks
+	v3        bool     // NFSv3 clients are served too
+	namespace bool     // it has its own network namespace
+	interval  string   // the seconds between two checks; empty for the default
+	prefer    []string // the preferred nodes
 }
 
 // settings returns /etc/hanfs/NAME.conf.
@@ -88,7 +88,7 @@ NAME:leave:stop:wait:hanfs stop NAME
 	return text
 }
 
-// print prints one of the two files.
+// print prints the settings or, with table, the lines for /etc/cltab.
 func (s server) print(w io.Writer, table bool) error {
 	text := s.settings()
 	if table {
@@ -98,8 +98,8 @@ func (s server) print(w io.Writer, table bool) error {
 	return err
 }
 
-// named gives the server its name, if there is an operand.
-func (s *server) named(args []string) error {
+// setName sets the name of the server to the first operand, if there is one, and checks that it is valid.
+func (s *server) setName(args []string) error {
 	if len(args) == 0 {
 		return nil
 	}
@@ -140,7 +140,7 @@ Exit status:
   o2cb_ctl hanfs sample --table >> /etc/cltab`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := s.named(args); err != nil {
+			if err := s.setName(args); err != nil {
 				return err
 			}
 			if s.namespace && !cmd.Flags().Changed("state") {

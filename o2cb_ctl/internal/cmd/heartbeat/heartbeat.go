@@ -1,7 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package heartbeat has the verbs about shared disks: volume shows what is on them, heartbeat
-// starts, stops and shows the regions there.
+// Package heartbeat implements the verbs for shared disks: volume shows the OCFS2 volumes, and heartbeat
+// starts, stops and shows their heartbeat regions.
+//
+// A region is the area of a volume to which each node writes to show that it is alive. It is named after the
+// volume's UUID. With a local heartbeat, each volume has a region, which runs as long as it has users
+// (references). With a global heartbeat, the configuration file lists the regions of the whole cluster.
 package heartbeat
 
 import (
@@ -93,7 +97,7 @@ Exit status:
 	return cmd
 }
 
-// oneOrAll wants one operand, or none with --all.
+// oneOrAll returns a check of the arguments: one operand, or none with --all.
 func oneOrAll(all *bool) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if asJSON, err := cmd.Flags().GetBool("json"); err == nil && asJSON && !*all {
@@ -199,7 +203,8 @@ Exit status:
 	return cmd
 }
 
-// stopTarget leaves a device as it is, because it may hold no volume any more.
+// stopTarget turns the operand of stop into the argument of StopHeartbeat. It does not resolve a device to
+// its volume's UUID, because the device may no longer hold a volume.
 func stopTarget(ctx context.Context, env *front.Env, operand string) (string, error) {
 	target, err := libo2cb.ParseTarget(operand)
 	if err != nil {
@@ -285,6 +290,7 @@ Exit status:
 
 func printHeartbeats(env *front.Env, asJSON bool) error {
 	regions, err := env.Manager(false).Heartbeats()
+	// Only root can read the number of users. The table is still useful without it.
 	hidden := !asJSON && errors.Is(err, unix.EACCES) && len(regions) > 0
 	if err != nil && !hidden {
 		return err
@@ -360,7 +366,8 @@ func previewHeartbeat(ctx context.Context, env *front.Env, args []string, stop, 
 	return env.PrintDryRun(fmt.Sprintf(step, region.Region), "")
 }
 
-// warnOfSlots names the volumes that not all nodes of their cluster can mount at the same time.
+// warnOfSlots warns of each volume that has fewer slots than its cluster has nodes, so that not all nodes can
+// mount it at the same time.
 func warnOfSlots(w io.Writer, volumes []*volume.Volume, clusters []*cluster.Cluster) {
 	for _, v := range volumes {
 		if v.Stack != stack.Label || v.HeartbeatDevice {

@@ -67,7 +67,7 @@ Exit status:
 	return cmd
 }
 
-// VolumeReport is what volume --json prints of each.
+// VolumeReport is what volume --json prints for each volume.
 type VolumeReport struct {
 	Device          string `json:"device"`
 	UUID            string `json:"uuid"`
@@ -111,8 +111,8 @@ func printVolumes(out io.Writer, volumes []*volume.Volume) error {
 	return w.Flush()
 }
 
-// heartbeatOf returns the mode of a volume for the nodes of an o2cb cluster; empty for
-// another one, as nobody beats there.
+// heartbeatOf returns the heartbeat mode of a volume. It is empty if the volume is not for an o2cb cluster,
+// because no node writes heartbeats to such a volume.
 func heartbeatOf(v *volume.Volume) string {
 	if v.Stack != stack.Label {
 		return ""
@@ -120,8 +120,8 @@ func heartbeatOf(v *volume.Volume) string {
 	return string(v.HeartbeatMode())
 }
 
-// asText returns bytes that are no text as Go writes them in a quoted string, so that two
-// of them do not look alike in JSON.
+// asText returns s, with escape sequences if it is not valid UTF-8. JSON would replace all invalid bytes with
+// the same character, so that different labels would look alike.
 func asText(s string) string {
 	if utf8.ValidString(s) {
 		return s

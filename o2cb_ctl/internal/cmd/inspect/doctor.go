@@ -87,13 +87,16 @@ type DoctorReport struct {
 	doctor.Report
 }
 
-// settleTime is how long doctor waits for a node to take a group that has none. Scripts run doctor right after a start.
+// settleTime is how long doctor waits for a group that runs on no node to start. Scripts run doctor right
+// after a start.
 const settleTime = 10 * time.Second
 
+// settledVerdict returns the verdict on the cluster. If that is an error while a group is about to start, it
+// tries again for up to settleTime.
 func settledVerdict(ctx context.Context, o verdict.Options) verdict.Cluster {
 	for began := time.Now(); ; {
 		c, err := verdict.Take(ctx, o)
-		if err != nil { // the examination reports it
+		if err != nil { // doctor.Examine reports the same error
 			return verdict.Cluster{Verdict: verdict.NotKnown}
 		}
 		isStarting := c.Verdict == verdict.Down && c.Clinit != nil && slices.ContainsFunc(c.Clinit.Groups, aboutToStart)
@@ -106,7 +109,7 @@ func settledVerdict(ctx context.Context, o verdict.Options) verdict.Cluster {
 
 func isError(p verdict.Problem) bool { return p.State == doctor.Error }
 
-// aboutToStart reports whether a group has no node, although there may be one that can take it.
+// aboutToStart reports whether a group runs on no node, although some node may be able to take it.
 func aboutToStart(g clinit.GroupReport) bool {
 	mayHaveCandidate := g.Cluster != nil && (len(g.Cluster.Standby) > 0 || len(g.Cluster.Obstacles) == 0)
 	return g.Nowhere && mayHaveCandidate

@@ -66,6 +66,8 @@ func writeMetrics(ctx context.Context, env *front.Env, out io.Writer) error {
 
 // addVerdict adds the verdict, the state of clinit's groups, and the certificates of clnbd.
 func addVerdict(text *metrics.Text, c verdict.Cluster) {
+	// Gauge declares a metric, and returns a function that adds a sample: a value, and then pairs of label and
+	// text.
 	add := text.Gauge("o2cb_verdict", "The first line of o2cb_ctl status: 1 for that verdict, 0 for the others.")
 	for _, word := range verdict.Words() {
 		is := 0.0

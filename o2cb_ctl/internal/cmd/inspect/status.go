@@ -1,6 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package inspect has the verbs that only read: status, doctor, metrics, why, history and report.
+// Package inspect implements the verbs that only read: status, doctor, metrics, why, history and report. It
+// has their flags and their output; packages verdict, doctor and postmortem collect the facts.
+//
+// The verdict is the one word, such as healthy or degraded, that sums up the state of the cluster. A group is
+// a set of services of the service manager clinit, and its standbys are the nodes that could take it over.
+// clnbd shares disks over the network. Peers are the other nodes, whose configuration is compared with this
+// node's.
 package inspect
 
 import (
@@ -54,8 +60,9 @@ Exit status:
 		Example: `  o2cb_ctl status
   sudo o2cb_ctl status --check
   o2cb_ctl status --json | jq '.verdict, .problems[].found'`,
-		Args:        cobra.NoArgs,
-		Annotations: map[string]string{failure.UsageStatus: "3", failure.UsageFlag: "--check"}, // 1 would be a WARNING
+		Args: cobra.NoArgs,
+		// A wrong command line with --check exits with 3, UNKNOWN. Nagios would read 1 as a WARNING.
+		Annotations: map[string]string{failure.UsageStatus: "3", failure.UsageFlag: "--check"},
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if check {
 				return checkStatus(cmd.Context(), env)
@@ -102,6 +109,7 @@ const maxProblems = 8
 func printStatus(out io.Writer, c verdict.Cluster, details bool) error {
 	cli.Printf(out, "%s\n", string(c.Verdict))
 	for i, p := range c.Problems {
+		// Shorten a long list, unless that would hide only one problem.
 		if more := len(c.Problems) - i; i == maxProblems && more > 1 && !details {
 			cli.Printf(out, "  and %d more: o2cb_ctl status --details\n", more)
 			break
@@ -144,14 +152,15 @@ func printNodeTable(w io.Writer, nodes []verdict.Node) {
 	}
 	for _, n := range nodes {
 		volumes := cmp.Or(verdict.ShortList(n.Volumes), "none")
-		if n.Volumes == nil {
+		if n.Volumes == nil { // unknown, unlike an empty list
 			volumes = "?"
 		}
 		cli.Printf(w, "%s\t%s\t%s\t%s\n", n.Name, n, volumes, cmp.Or(strings.Join(n.Fencing, ", "), "self"))
 	}
 }
 
-// printFailovers prints one line for all nodes with the same estimate.
+// printFailovers prints how long a failover from each node would take. Nodes with the same estimate share a
+// line.
 func printFailovers(w io.Writer, nodes []verdict.Node) {
 	var estimates []string
 	names := map[string][]string{}

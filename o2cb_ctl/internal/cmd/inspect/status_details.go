@@ -19,7 +19,7 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/front"
 )
 
-// printDetails prints what runs in the kernel.
+// printDetails prints the part of status --details that shows the state of the kernel.
 func printDetails(out io.Writer, st libo2cb.Status) error {
 	w := tabwriter.NewWriter(out, 0, 8, 2, ' ', 0)
 	printStack(w, st)
@@ -34,6 +34,7 @@ func printDetails(out io.Writer, st libo2cb.Status) error {
 	}
 	switch {
 	case st.Interrupted == nil:
+		// No apply, online or offline was interrupted.
 	case st.Interrupted.Unreadable != "":
 		cli.Printf(w, "Note\t%s\n", st.Interrupted)
 	default:
@@ -120,7 +121,7 @@ func livenessUnknownReason(uid int) string {
 
 func endpoint(n libo2cb.NodeStatus) string { return fmt.Sprintf("%s:%d", n.Address, n.Port) }
 
-// nodeFacts says what is known of a node.
+// nodeFacts returns the words that describe a node. A fact that is not known is left out.
 func nodeFacts(n libo2cb.NodeStatus) []string {
 	var words []string
 	if n.Local {
@@ -171,6 +172,8 @@ func printDisks(w io.Writer, disks []fence.Disk) {
 	}
 }
 
+// deviceOf describes the device of a region and, if it is known (Beating is not nil), which nodes write
+// heartbeats to it.
 func deviceOf(r libo2cb.RegionStatus) string {
 	if r.Device == "" {
 		return "no device yet"
@@ -184,6 +187,7 @@ func deviceOf(r libo2cb.RegionStatus) string {
 	return fmt.Sprintf("%s, with heartbeats from nodes %s", r.Device, strings.Trim(fmt.Sprint(r.Beating), "[]"))
 }
 
+// holders describes what keeps a lock domain open.
 func holders(d libo2cb.Domain) string {
 	if d.Where != "" {
 		return "joined through " + d.Where
@@ -219,6 +223,7 @@ func printFenceDevices(w io.Writer, nodes []libo2cb.NodeStatus, f fence.Report) 
 		i := slices.IndexFunc(f.Devices, func(d fence.Device) bool { return d.Node == n.Name })
 		switch {
 		case n.Local:
+			// A node does not switch itself off.
 		case i < 0:
 			cli.Printf(w, "Fence device\t%s: none\n", n.Name)
 		default:

@@ -87,6 +87,7 @@ Exit status:
 	return cmd
 }
 
+// readLog reads the file of why --log. gaps describes the parts that were left out.
 func readLog(env *front.Env, name string) (text string, gaps []string, err error) {
 	in := env.Std.In
 	if name != cli.StandardInput {
@@ -104,6 +105,7 @@ func readLog(env *front.Env, name string) (text string, gaps []string, err error
 	return text, gaps, nil
 }
 
+// explainLog prints why a node rebooted, according to the text of a saved log.
 func explainLog(out io.Writer, name, text string, gaps []string, asJSON bool) error {
 	all := postmortem.Explain(text)
 	main, found := postmortem.MainVerdict(all)
@@ -133,7 +135,7 @@ func printWhy(out io.Writer, r inquiry.WhyReport) error {
 	if r.Fix != "" {
 		cli.Printf(out, "fix: %s\n", r.Fix)
 	}
-	title := "\nOther shutdowns and resets:\n"
+	title := "\nOther shutdowns and resets:\n" // printed only before the first entry
 	for _, v := range r.Others {
 		if !v.IsRunning() {
 			fmt.Fprintf(out, "%s  %s\n", title, cli.Visible(v.Summary))
@@ -190,7 +192,8 @@ Exit status:
 	return cmd
 }
 
-// parseSince reads a time ago, or a date with or without a time.
+// parseSince parses the value of --since: a duration before now, such as 2h or 3d, or a date with or without
+// a time.
 func parseSince(text string, now time.Time) (time.Time, error) {
 	if days, is := strings.CutSuffix(text, "d"); is {
 		if n, err := strconv.Atoi(days); err == nil && n > 0 && n < 100_000 {
@@ -229,7 +232,7 @@ func printHistory(out io.Writer, r inquiry.HistoryReport) error {
 	return printUnasked(out, r.Unasked)
 }
 
-// printUnasked lists the nodes whose part is missing.
+// printUnasked lists the nodes whose logs are missing from a report.
 func printUnasked(out io.Writer, nodes []string) error { return printList(out, "Not asked", nodes) }
 
 // printList prints items below a title, and nothing if there are none.
@@ -312,6 +315,7 @@ func writeReport(ctx context.Context, out io.Writer, q *inquiry.Inquiry, name st
 	return err
 }
 
+// newLogsVerb returns the hidden verb that why and history run on the other nodes. It prints JSON.
 func newLogsVerb(env *front.Env) *cobra.Command {
 	var at, from int64
 	cmd := &cobra.Command{

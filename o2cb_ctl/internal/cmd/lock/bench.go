@@ -72,7 +72,8 @@ Exit status:
 	return cmd
 }
 
-// explain gives a measurement that an interrupt ended the status of one.
+// explain adds the exit status to the error of an interrupted measurement. If the default dlmfs has no locks,
+// it says what this node lacks.
 func (o benchOptions) explain(ctx context.Context, env *front.Env, err error) error {
 	switch {
 	case ctx.Err() != nil:
@@ -86,7 +87,7 @@ func (o benchOptions) explain(ctx context.Context, env *front.Env, err error) er
 // statusInterrupted is the exit status after an interrupt, as shells give it.
 const statusInterrupted = 130
 
-// BenchReport is what was measured.
+// BenchReport is the output of lock-bench.
 type BenchReport struct {
 	Domain  string        `json:"domain"`
 	Path    string        `json:"path"` // of the domain's directory
@@ -96,18 +97,18 @@ type BenchReport struct {
 // benchResult is what one operation takes, in nanoseconds.
 type benchResult struct {
 	Name       string `json:"name"` // hold-exclusive, hold-shared, mutex-cached, mutex-cached-read, hand-over
-	What       string `json:"what"` // in words
+	What       string `json:"what"` // a description for the table
 	Operations int    `json:"operations"`
 	MeanNS     int64  `json:"mean_ns"`
 	MedianNS   int64  `json:"median_ns"` // of batches, where an operation is too short to be timed alone
 	P99NS      int64  `json:"p99_ns"`
 }
 
-// samples are times of batches of operations.
+// samples are the measured times of one kind of operation.
 type samples struct {
-	batch int
+	batch int // the number of operations in each time
 	times []time.Duration
-	total time.Duration
+	total time.Duration // the sum of times
 }
 
 func (s *samples) add(d time.Duration) {
@@ -136,12 +137,13 @@ func printBench(out io.Writer, report BenchReport) error {
 	fmt.Fprintln(w, "OPERATION\tMEDIAN\tMEAN\t99 %\tA SECOND")
 	for _, r := range report.Results {
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n",
-			r.What, took(r.MedianNS), took(r.MeanNS), took(r.P99NS), perSecond(r.MeanNS))
+			r.What, formatDuration(r.MedianNS), formatDuration(r.MeanNS), formatDuration(r.P99NS), perSecond(r.MeanNS))
 	}
 	return w.Flush()
 }
 
-func took(ns int64) string {
+// formatDuration formats a time in nanoseconds, rounded for the table.
+func formatDuration(ns int64) string {
 	d := time.Duration(ns)
 	switch {
 	case d >= 10*time.Millisecond:
@@ -159,11 +161,12 @@ func perSecond(ns int64) string {
 	return fmt.Sprint(int64(time.Second) / ns)
 }
 
-// benchPeer is the job of the other process that a lock is handed over to. It wants the options of
-// Join, the domain and the lock.
+// benchPeer names the child process with which the hand-over is measured. Its arguments are
+// JoinOptions.Mount, JoinOptions.SingleNode, the domain and the name of the lock.
 const benchPeer = "o2cb_ctl bench-lock-peer"
 
-// benchPlace is where to measure.
+// benchPlace says in which domain and directory to measure. singleNode is empty unless --single-node was
+// given.
 type benchPlace struct {
 	Domain            string
 	mount, singleNode string
@@ -175,7 +178,7 @@ func (p *benchPlace) addTo(flags *pflag.FlagSet) {
 		"measure in this plain `directory` instead: this node only, no cluster")
 }
 
-// options are those by which the domain is joined.
+// options returns the options for joining the domain.
 func (p *benchPlace) options(env *front.Env) *libo2dlm.JoinOptions {
 	if p.singleNode != "" {
 		return &libo2dlm.JoinOptions{Mount: env.Path(p.singleNode), SingleNode: true}
@@ -187,10 +190,10 @@ func (p *benchPlace) options(env *front.Env) *libo2dlm.JoinOptions {
 type bench struct {
 	domain   *libo2dlm.Domain
 	duration time.Duration
-	resource string // beginning of the names of its locks
+	resource string // the prefix of the names of its locks
 }
 
-// measure measures everything, one after the other.
+// measure runs all measurements, one after the other.
 func (o *benchOptions) measure(ctx context.Context, env *front.Env) (BenchReport, error) {
 	options := o.wanted.options(env)
 	report := BenchReport{Domain: o.wanted.Domain, Path: filepath.Join(options.Mount, o.wanted.Domain)}
@@ -222,7 +225,7 @@ func (o *benchOptions) measure(ctx context.Context, env *front.Env) (BenchReport
 	return report, nil
 }
 
-// cleanUp removes the locks. One that others have come to use stays.
+// cleanUp removes the locks of the measurement. A lock that another process has begun to use stays.
 func (b *bench) cleanUp() {
 	for _, suffix := range []string{suffixHold, suffixMutex, suffixHandOver} {
 		_ = b.domain.Remove(b.resource + suffix)
@@ -235,7 +238,8 @@ const (
 	suffixHandOver = "o"
 )
 
-// repeat times batches until the time is over or ctx ends.
+// repeat calls do in batches of the given size, and times each batch, until b.duration is used up or ctx
+// ends.
 func (b *bench) repeat(ctx context.Context, batch int, do func() error) (*samples, error) {
 	s := &samples{batch: batch}
 	for s.total < b.duration {
@@ -253,6 +257,7 @@ func (b *bench) repeat(ctx context.Context, batch int, do func() error) (*sample
 	return s, nil
 }
 
+// holds returns the measurement of Lock and Release at a level.
 func (b *bench) holds(level libo2dlm.Level) func(context.Context) (*samples, error) {
 	return func(ctx context.Context) (*samples, error) {
 		return b.repeat(ctx, 1, func() error {
@@ -265,7 +270,8 @@ func (b *bench) holds(level libo2dlm.Level) func(context.Context) (*samples, err
 	}
 }
 
-// mutexBatch operations take some microseconds, which a clock can tell.
+// mutexBatch is the size of a batch of Mutex operations. One operation is too short to time; a batch takes
+// some microseconds.
 const mutexBatch = 100
 
 func write(ctx context.Context, m *libo2dlm.Mutex) error {
@@ -284,10 +290,11 @@ func read(ctx context.Context, m *libo2dlm.Mutex) error {
 	return nil
 }
 
+// mutex returns the measurement of use, which locks and unlocks a Mutex.
 func (b *bench) mutex(use func(context.Context, *libo2dlm.Mutex) error) func(context.Context) (*samples, error) {
 	return func(ctx context.Context) (*samples, error) {
 		m := b.domain.Mutex(b.resource+suffixMutex, nil)
-		if err := use(ctx, m); err != nil { // fetch it
+		if err := use(ctx, m); err != nil { // the first use puts the lock into the cache
 			return nil, err
 		}
 		defer func() { _ = b.domain.Remove(b.resource + suffixMutex) }()
@@ -295,8 +302,8 @@ func (b *bench) mutex(use func(context.Context, *libo2dlm.Mutex) error) func(con
 	}
 }
 
-// handOver passes a lock to and fro between this process and a child. A sample is
-// from the release here to the next grant here: two hand-overs.
+// handOver measures how fast a lock passes between this process and a child. A sample lasts from the release
+// here to the next grant here, so it covers two hand-overs.
 func (b *bench) handOver(ctx context.Context, env *front.Env, place benchPlace) (*samples, error) {
 	other, err := startPeer(place.options(env), place.Domain, b.resource+suffixHandOver)
 	if err != nil {
@@ -307,13 +314,14 @@ func (b *bench) handOver(ctx context.Context, env *front.Env, place benchPlace) 
 	return times, errors.Join(err, other.end())
 }
 
+// passOn releases the lock whenever the child requests it, and acquires it again.
 func (b *bench) passOn(ctx context.Context, times *samples) error {
 	h, err := b.domain.Lock(ctx, b.resource+suffixHandOver, libo2dlm.Exclusive)
 	if err != nil {
 		return err
 	}
 	for times.total < b.duration {
-		if err := untilWanted(ctx, h); err != nil {
+		if err := awaitContention(ctx, h); err != nil {
 			return errors.Join(err, h.Release())
 		}
 		begin := time.Now()
@@ -328,7 +336,8 @@ func (b *bench) passOn(ctx context.Context, times *samples) error {
 	return h.Release()
 }
 
-func untilWanted(ctx context.Context, h *libo2dlm.Hold) error {
+// awaitContention waits until another process requests the lock of h, or ctx ends.
+func awaitContention(ctx context.Context, h *libo2dlm.Hold) error {
 	select {
 	case <-h.Contended():
 		return nil
@@ -337,17 +346,17 @@ func untilWanted(ctx context.Context, h *libo2dlm.Hold) error {
 	}
 }
 
-// peer is the other process.
+// peer is the child process benchPeer.
 type peer struct {
 	cmd *exec.Cmd
-	in  io.Closer
+	in  io.Closer // its standard input
 }
 
-// startPeer starts it and waits until it has joined the domain.
+// startPeer starts the child, and waits until it has joined the domain.
 func startPeer(options *libo2dlm.JoinOptions, domain, resource string) (*peer, error) {
 	cmd := reexec.Command(benchPeer, options.Mount, strconv.FormatBool(options.SingleNode), domain, resource)
 	cmd.Stderr = os.Stderr
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // an interrupt reaches it through us
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // Ctrl-C reaches only this process, which then ends the child
 	in, out, err := reexec.StartPiped(cmd)
 	if err != nil {
 		return nil, fmt.Errorf("start another process: %w", err)
@@ -359,7 +368,7 @@ func startPeer(options *libo2dlm.JoinOptions, domain, resource string) (*peer, e
 	return p, nil
 }
 
-// end has the other process end.
+// end closes the child's standard input, which tells it to exit, and waits for it.
 func (p *peer) end() error {
 	_ = p.in.Close()
 	if err := p.cmd.Wait(); err != nil {
@@ -368,8 +377,8 @@ func (p *peer) end() error {
 	return nil
 }
 
-// The other process takes the lock and passes it on when it is wanted, again and again, until its standard
-// input ends.
+// init registers the child process. Until its standard input ends, the child acquires the lock, and releases
+// it whenever the parent requests it.
 func init() {
 	reexec.Register(benchPeer, func(args []string) error {
 		if len(args) != 4 {
@@ -400,7 +409,7 @@ func takeTurns(ctx context.Context, d *libo2dlm.Domain, resource string) error {
 		if err != nil {
 			return err
 		}
-		ended := untilWanted(ctx, h)
+		ended := awaitContention(ctx, h)
 		if err := h.Release(); err != nil || ended != nil {
 			return err
 		}

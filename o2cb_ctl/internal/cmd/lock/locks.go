@@ -92,7 +92,8 @@ Exit status:
 	return cmd
 }
 
-// locks looks at the locks of one domain, or of all when domain is empty.
+// locks returns the report for one domain, or for all if domain is empty. The search for faults runs at the
+// same time.
 func locks(ctx context.Context, env *front.Env, o locksOptions, domain string) (Report, error) {
 	faults, system := make(chan []lockfault.Fault, 1), env.Options(false)
 	go func() { faults <- findFaults(ctx, system, domain) }()
@@ -157,10 +158,10 @@ func printLocks(out io.Writer, report Report) error {
 
 // printCauses says what can keep a lock from being granted, and what to type.
 func printCauses(w io.Writer, report Report) {
-	said := map[int]bool{}
+	printed := map[int]bool{} // the PIDs that have been printed
 	stopped := func(pid int, cause, resume string) {
-		if cause != "" && !said[pid] {
-			said[pid] = true
+		if cause != "" && !printed[pid] {
+			printed[pid] = true
 			cli.Printf(w, "process %d is stopped by a %s, and keeps its locks and its place in a queue; to resume it, type: %s\n",
 				pid, cause, resume)
 		}

@@ -43,7 +43,7 @@ func TestJudge(t *testing.T) {
 		"today, seen before midnight": {day, 0, -2*time.Hour - 5*time.Minute, "backup", skip},
 	} {
 		last := newOnceRun(now.Add(test.ran), test.period, []string{test.command})
-		err := onceRequest(now, test.period, "backup").judge(last, now.Add(test.seen), "cron", "my job")
+		err := onceRequest(now, test.period, "backup").checkDue(last, now.Add(test.seen), "cron", "my job")
 		if (err == nil) != (test.want == run) || err != nil && !strings.Contains(err.Error(), test.want) {
 			t.Errorf("%s: got %v, want %q", name, err, test.want)
 		}

@@ -19,13 +19,20 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 )
 
+// This file implements "locks --pass-on". A lease is a lock that elects a leader (see libo2dlm.Lease); the
+// processes that wait for it are standbys. A lease can stay on this node although no process here uses it.
+// There are two kinds of candidates:
+//   - A tagged lease was acquired with the option PassOn. Its leader may have exited without releasing it.
+//   - A refused lease is one that this node was not granted. A program that read its file, such as a backup, may
+//     have left it cached here.
+
 // refusedTimeout bounds the work on refused leases. They normally have an owner on another
 // node, and the stop of a standby must not wait if that node is dead.
 const refusedTimeout = 5 * time.Second
 
-// passOn releases the abandoned leases of a domain, and those that a reader has left cached on this node.
-// It runs after each stop of a service, so it is
-// no error if there are none, or if this node is not in the domain.
+// passOn releases the abandoned leases of a domain, and those that a reader has left cached on this node. It
+// runs after each stop of a service, so it is no error if there are none, or if this node is not in the
+// domain.
 func passOn(ctx context.Context, out io.Writer, root, domain string) error {
 	mount, err := stack.New(root, nil).DLMFS()
 	if errors.Is(err, stack.ErrNotMounted) {

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package o2hbmonitor is the program o2hbmonitor, which warns in the system log of late
-// heartbeats. Watching is package libo2cb/beat's.
+// Package o2hbmonitor implements the program o2hbmonitor, which warns in the system log of late heartbeats.
+// It replaces the C program of that name in ocfs2-tools. Package libo2cb/beat watches the heartbeats; this
+// package has the options, and starts the process in the background. A semaphore makes sure that only one
+// monitor is active.
 package o2hbmonitor
 
 import (
@@ -41,22 +43,22 @@ const Usage = `usage: o2hbmonitor [-w percent] -[ivV]
 	 --wait, Wait while another one runs
 `
 
-// waitOption makes it wait until no other monitor runs.
+// waitOption makes the monitor wait until no other monitor runs.
 const waitOption = "wait"
 
-// defaultPercent is when o2hbmonitor warns if it is not told.
+// defaultPercent is the default of -w.
 const defaultPercent = 50
 
 // Call is one call of o2hbmonitor.
 type Call struct {
-	percent     int
+	percent     int  // warn when a heartbeat is this late, in percent of the dead time
 	interactive bool // stay in the foreground
-	verbose     bool // a line for each region each time
-	wait        bool // for the end of another monitor
+	verbose     bool // print a line for each region at each check
+	wait        bool // wait for the end of another monitor
 	daemon      bool // this is the process in the background
 	help        bool
 	version     bool
-	bad         string // a percentage that is none
+	bad         string // the value of -w if it is not valid
 }
 
 // Parse reads the options as the C program does. It refuses operands, which the C program
@@ -94,8 +96,8 @@ func Parse(args []string) (Call, error) {
 	return m, err
 }
 
-// parsePercent takes the default for what is no percentage, as the C program
-// does, and returns the text then.
+// parsePercent parses the value of -w. For an invalid value it returns the default, as the C program does,
+// and the text as bad.
 func parsePercent(text string) (percent int, bad string) {
 	n, err := strconv.Atoi(text)
 	if err != nil || n < 1 || n > 99 {
@@ -128,7 +130,7 @@ func Run(ctx context.Context, args []string, std cli.Streams) int {
 	}
 	switch {
 	case err != nil && m.daemon:
-		return 1 // the process that waited for this one says it
+		return 1 // the parent process prints the error
 	case errors.Is(err, heartbeat.ErrMonitorRuns):
 		// The C program's words.
 		fmt.Fprintf(std.Err, "Another instance of %s is already running. Aborting.\n", Name)
@@ -147,7 +149,7 @@ func (m Call) lock(ctx context.Context) (unlock func() error, err error) {
 	return heartbeat.LockMonitor()
 }
 
-// run watches until ctx ends, and leaves no semaphore behind.
+// run watches the heartbeats until ctx ends, and then removes the semaphore.
 func (m Call) run(ctx context.Context, std cli.Streams) error {
 	reexec.SetName(Name)
 	unlock, err := m.lock(ctx)
@@ -184,7 +186,7 @@ func (m Call) run(ctx context.Context, std cli.Streams) error {
 	return unlock()
 }
 
-// console is where a person reads what goes to the system log.
+// console returns where to print a copy of the messages for the system log.
 func (m Call) console(std cli.Streams) io.Writer {
 	if m.interactive {
 		return std.Err
@@ -192,8 +194,8 @@ func (m Call) console(std cli.Streams) io.Writer {
 	return io.Discard
 }
 
-// daemonOption tells o2hbmonitor that it has been put into the background, and
-// that its standard input is where to report how that went.
+// daemonOption marks the process that daemonize has started. Its standard input is the writing end of a pipe,
+// on which it reports to its parent whether it could start.
 const daemonOption = "daemon"
 
 // What the process in the background reports. Anything else is an error.
@@ -202,9 +204,9 @@ const (
 	reportTaken = "taken" // another monitor runs
 )
 
-// daemonize starts this program once more, in the background: in a session of its
-// own, with / as working directory and, unless it is verbose, nothing of the
-// terminal. It returns when that process watches, or could not.
+// daemonize starts this program again in the background: in its own session, with / as its working directory
+// and, unless it is verbose, without the terminal. It returns when that process has reported its start or an
+// error.
 func (m Call) daemonize(std cli.Streams) error {
 	reports, input, err := os.Pipe()
 	if err != nil {
@@ -227,21 +229,21 @@ func (m Call) daemonize(std cli.Streams) error {
 	if err != nil {
 		return fmt.Errorf("cannot start in the background: %w", err)
 	}
-	said, err := bufio.NewReader(reports).ReadString('\n')
-	switch said = strings.TrimSuffix(said, "\n"); {
+	report, err := bufio.NewReader(reports).ReadString('\n')
+	switch report = strings.TrimSuffix(report, "\n"); {
 	case err != nil:
-		_ = cmd.Wait() // its error is the state
+		_ = cmd.Wait() // ProcessState has the same information
 		return fmt.Errorf("the process in the background ended at once: %s", cmd.ProcessState)
-	case said == reportReady:
+	case report == reportReady:
 		return cmd.Process.Release()
-	case said == reportTaken:
+	case report == reportTaken:
 		return heartbeat.ErrMonitorRuns
 	}
-	return errors.New(said)
+	return errors.New(report)
 }
 
-// servicePercent is when a monitor warns that the service starts. A third of the dead time leaves the
-// log enough time to reach the disk. The unit has the same value.
+// servicePercent is the warning threshold of a monitor that the service o2cb starts. A third of the dead time
+// leaves the log enough time to reach the disk. The systemd unit has the same value.
 const servicePercent = 33
 
 // Start starts o2hbmonitor in the background. The error is [heartbeat.ErrMonitorRuns] when one runs.
@@ -249,18 +251,18 @@ func Start(std cli.Streams) error {
 	return Call{percent: servicePercent}.daemonize(std)
 }
 
-// reportStart tells the process that waits for this one how the start went, and lets
-// go of it.
+// reportStart tells the parent process the result of the start. It then closes the pipe, by replacing
+// standard input with /dev/null.
 func reportStart(err error) {
-	said := reportReady
+	report := reportReady
 	switch {
 	case errors.Is(err, heartbeat.ErrMonitorRuns):
-		said = reportTaken
+		report = reportTaken
 	case err != nil:
-		said = err.Error()
+		report = err.Error()
 	}
 	// The process that waited may be gone.
-	_, _ = os.Stdin.WriteString(said + "\n")
+	_, _ = os.Stdin.WriteString(report + "\n")
 	null, err := os.OpenFile(os.DevNull, os.O_RDWR, 0)
 	if err != nil {
 		return

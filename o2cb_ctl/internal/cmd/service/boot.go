@@ -14,7 +14,7 @@ import (
 
 // enable enables the service at boot, and starts it.
 func (s *service) enable() error {
-	if !s.set.Enabled {
+	if !s.settings.Enabled {
 		if err := s.setEnabled(true); err != nil {
 			return err
 		}
@@ -37,7 +37,7 @@ func (s *service) disable() error {
 
 // setEnabled writes O2CB_ENABLED to the settings file if its value differs.
 func (s *service) setEnabled(enabled bool) error {
-	edited, err := file.EnableBoot(s.ctx, s.from, enabled)
+	edited, err := file.EnableBoot(s.ctx, s.settingsPath, enabled)
 	if err != nil {
 		s.say("Writing O2CB configuration: Failed")
 		return err
@@ -45,7 +45,7 @@ func (s *service) setEnabled(enabled bool) error {
 	if edited.Created || len(edited.Changed) > 0 {
 		s.say("Writing O2CB configuration: OK")
 	}
-	s.set.Enabled = enabled
+	s.settings.Enabled = enabled
 	return nil
 }
 

@@ -34,7 +34,7 @@ func (s *service) stopMonitor() error {
 		return nil
 	}
 	active, err := heartbeat.MonitorPID()
-	if err != nil || active == 0 {
+	if err != nil || active == 0 { // 0 means that no monitor runs
 		return err
 	}
 	// The unit's monitor may be waiting for the active one. It must end first, or it would take over.
@@ -46,6 +46,7 @@ func (s *service) stopMonitor() error {
 	return s.endMonitor(active)
 }
 
+// endMonitor sends SIGTERM to the process pid if it is a monitor, and waits for its exit.
 func (s *service) endMonitor(pid int) error {
 	// Open a pidfd before checking the process, in case its PID is reused. Kernels before 5.3 have
 	// no pidfds.

@@ -34,7 +34,7 @@ func (s *service) stop() error {
 
 // unload is like stop, but also fails if only the driver is in use.
 func (s *service) unload() error {
-	if s.checkOffline() == nil { // otherwise offline names its users
+	if s.checkOffline() == nil { // otherwise offline fails below, and names the cluster's users
 		if err := s.DryRun(true).CheckUnload(s.ctx); err != nil {
 			return err
 		}
@@ -87,7 +87,7 @@ func (s *service) forceOffline() error {
 
 // takeDown removes the selected cluster from the kernel. It succeeds if that cluster is not
 // registered.
-func (s *service) takeDown(by *clustercmd.Force) error {
+func (s *service) takeDown(force *clustercmd.Force) error {
 	have, err := s.Manager(true).Registered()
 	if err != nil {
 		return err
@@ -106,11 +106,13 @@ func (s *service) takeDown(by *clustercmd.Force) error {
 	case !s.appliesTo(have):
 		return nil
 	}
-	done, err := by.Offline(s.ctx, s.Env, have.Name, false)
+	// The service's own heartbeats keep the cluster in use too. They are stopped only after a first attempt has
+	// shown that there is no other user, so that a refusal changes nothing.
+	done, err := force.Offline(s.ctx, s.Env, have.Name, false)
 	if ended, failure := s.stopOwnHeartbeats(err); failure != nil {
 		err = failure
 	} else if ended {
-		done, err = by.Offline(s.ctx, s.Env, have.Name, false)
+		done, err = force.Offline(s.ctx, s.Env, have.Name, false)
 	}
 	if err != nil {
 		s.say("Stopping O2CB cluster %s: Failed", have.Name)

@@ -22,6 +22,7 @@ type onlineDialogue struct {
 	heartbeatBegun bool // a step has begun to start or stop regions
 }
 
+// observe prints the lines about the registration before the first step that starts or stops regions.
 func (d *onlineDialogue) observe(e plan.Event) error {
 	changesRegions := e.Step.Kind == plan.StartRegions || e.Step.Kind == plan.StopRegions
 	if e.Phase == plan.Doing && changesRegions && !d.heartbeatBegun {

@@ -12,18 +12,21 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cmd/cluster"
 )
 
+// previewStart is --dry-run for the actions that start something: start, enable, reload, load and online.
 func (s *service) previewStart(action string) error {
+	// With --always, start does the same as online.
 	if action == "start" && s.always {
 		if err := s.defaultToRunning(); err != nil {
 			return err
 		}
 		action = "online"
 	}
+	// Handle what each action does before it loads the stack.
 	switch {
-	case action == "start" && !s.set.Enabled:
+	case action == "start" && !s.settings.Enabled:
 		return s.start() // which starts nothing, and says why
-	case action == "enable" && !s.set.Enabled:
-		s.say("%s=true in %s", file.Enabled, s.from)
+	case action == "enable" && !s.settings.Enabled:
+		s.say("%s=true in %s", file.Enabled, s.settingsPath)
 	case action == "online" && s.cluster == "":
 		return s.errNoCluster()
 	case action == "reload":
@@ -46,6 +49,8 @@ func (s *service) previewStart(action string) error {
 	return cluster.PrintPreviewed(s.ctx, s.Env, preview, false)
 }
 
+// previewStop is --dry-run for the actions that stop something: stop, restart, force-reload, disable, unload,
+// offline and force-offline. It makes the same checks as the action.
 func (s *service) previewStop(action string) error {
 	have, err := s.Manager(true).Registered()
 	if err != nil {
@@ -63,24 +68,25 @@ func (s *service) previewStop(action string) error {
 			return err
 		}
 	}
-	if action == "disable" && s.set.Enabled {
-		s.say("%s=false in %s", file.Enabled, s.from)
+	if action == "disable" && s.settings.Enabled {
+		s.say("%s=false in %s", file.Enabled, s.settingsPath)
 	}
 	// Preview with force: either the action is force-offline, or the only users are the service's
 	// own heartbeats.
-	by := &cluster.Force{On: true, Grace: libo2cb.DefaultGrace}
+	force := &cluster.Force{On: true, Grace: libo2cb.DefaultGrace}
 	var steps string
 	switch {
 	case restarts, action == "offline", action == "force-offline":
 		if s.appliesTo(have) {
-			done, err := by.PreviewOffline(s.ctx, s.Env, have.Name)
+			done, err := force.PreviewOffline(s.ctx, s.Env, have.Name)
 			if err != nil {
 				return err
 			}
 			steps = done.Text()
 		}
 	default:
-		done, err := by.PreviewUnload(s.ctx, s.Env)
+		// stop, disable and unload also unload the stack. So does a restart if the cluster is not running.
+		done, err := force.PreviewUnload(s.ctx, s.Env)
 		if err != nil {
 			return err
 		}

@@ -2,6 +2,10 @@
 
 // Package service implements the verb service: the actions of /etc/init.d/o2cb, with the output of
 // the C init script and LSB exit statuses.
+//
+// The C init script is the one of ocfs2-tools, which this program replaces. Its lines of output are called
+// the dialogue, and it calls the kernel modules and their file systems the driver. The settings are the file
+// /etc/default/o2cb or /etc/sysconfig/o2cb. They say whether the boot starts a cluster, and which one.
 package service
 
 import (
@@ -38,7 +42,7 @@ const (
 
 	// start --wait did not find a heartbeat's disk or the node's address, or other nodes kept aborting it.
 	// The LSB reserves 150 to 199 for applications. o2cb-cluster.service retries after this status.
-	serviceDiskAway = 150
+	serviceTryLater = 150
 
 	// is-enabled could not read the settings. As an ExecCondition= (systemd.service(5)), this
 	// status fails the unit, while 1 only skips it.
@@ -48,17 +52,17 @@ const (
 // service is the state of one call of the init script.
 type service struct {
 	*front.Env
-	ctx     context.Context
-	set     *file.Settings // the parsed settings file
-	from    string         // the path of the settings file
-	named   string         // the cluster on the command line; empty for none
-	cluster string         // named, or else the boot cluster; may be empty
-	monitor bool           // start and stop o2hbmonitor with the cluster
-	wait    time.Duration  // how long to wait for a heartbeat's disk
-	always  bool           // start a cluster whatever O2CB_ENABLED is, or fail
-	dryRun  bool           // print the steps only
-	timing  cluster.Timing // defaults for the settings; zero keeps the kernel's values
-	stderr  sync.Mutex     // guards Std.Err while heartbeats start
+	ctx          context.Context
+	settings     *file.Settings // the parsed settings file
+	settingsPath string         // the path of the settings file
+	named        string         // the cluster on the command line; empty for none
+	cluster      string         // named, or else the boot cluster; may be empty
+	monitor      bool           // start and stop o2hbmonitor with the cluster
+	wait         time.Duration  // how long to wait for a heartbeat's disk
+	always       bool           // start a cluster whatever O2CB_ENABLED is, or fail
+	dryRun       bool           // print the steps only
+	timing       cluster.Timing // defaults for the settings; zero keeps the kernel's values
+	stderr       sync.Mutex     // guards Std.Err while heartbeats start
 }
 
 // action is one action of the init script.
@@ -175,6 +179,7 @@ func (s *service) run(name, clusterName string) error {
 		return cli.BadUsage(fmt.Errorf("unknown action %q; one of %s", name, strings.Join(serviceActionNames(), ", ")))
 	}
 	a := serviceActions()[i]
+	// is-enabled reads the settings itself, because it has its own exit status for a failure.
 	if name == "is-enabled" {
 		return a.do(s)
 	}
@@ -184,37 +189,37 @@ func (s *service) run(name, clusterName string) error {
 		}
 		fmt.Fprintf(s.Std.Err, "o2cb_ctl: warning: %s continues without the settings: %s\n",
 			name, cli.Visible(err.Error()))
-		s.set = &file.Settings{}
+		s.settings = &file.Settings{}
 		s.named = clusterName
 		s.cluster = clusterName
 	}
 	if s.dryRun && a.preview != nil {
 		return withServiceStatus(a.preview(s, name))
 	}
-	s.StartsOrStops = a.preview != nil
+	s.StartsOrStops = a.preview != nil // only read-only actions have no preview
 	return withServiceStatus(a.do(s))
 }
 
-// read reads the settings.
+// read reads the settings, and selects the cluster. clusterName is empty if the command line names none.
 func (s *service) read(clusterName string) error {
 	var err error
-	if s.from, err = file.Path(s.Root); err != nil {
+	if s.settingsPath, err = file.Path(s.Root); err != nil {
 		return err
 	}
 	var findings file.Findings
-	if s.set, findings, err = file.Load(s.from); err != nil {
+	if s.settings, findings, err = file.Load(s.settingsPath); err != nil {
 		return err
 	}
 	if err := findings.ErrPermissive(); err != nil {
 		return err
 	}
-	if s.set.Stack != "" && s.set.Stack != stack.Label {
+	if s.settings.Stack != "" && s.settings.Stack != stack.Label {
 		return cli.WithStatus(serviceNotConfigured,
 			fmt.Errorf("%s names the cluster stack %s in %s, and this program runs %s; the user stacks are started by their cluster manager, pacemaker; "+
 				"if that is a mistake, type: o2cb_ctl configure --stack %[4]s",
-				s.from, s.set.Stack, file.Stack, stack.Label))
+				s.settingsPath, s.settings.Stack, file.Stack, stack.Label))
 	}
-	s.named, s.cluster = clusterName, cmp.Or(clusterName, s.set.BootCluster)
+	s.named, s.cluster = clusterName, cmp.Or(clusterName, s.settings.BootCluster)
 	return nil
 }
 

@@ -34,10 +34,10 @@ func TestAwaitDisks(t *testing.T) {
 	}{
 		{"there", time.Minute, []error{nil}, 0},
 		{"late", time.Minute, []error{away, nil}, 0},
-		{"never", time.Nanosecond, []error{away}, serviceDiskAway},
+		{"never", time.Nanosecond, []error{away}, serviceTryLater},
 		{"not waited for", 0, []error{away}, serviceFailed},
-		{"nodes keep joining at boot", time.Minute, []error{aborted}, serviceDiskAway},
-		{"nodes keep joining after a late disk", time.Minute, []error{away, aborted}, serviceDiskAway},
+		{"nodes keep joining at boot", time.Minute, []error{aborted}, serviceTryLater},
+		{"nodes keep joining after a late disk", time.Minute, []error{away, aborted}, serviceTryLater},
 		{"nodes keep joining at another time", 0, []error{aborted}, serviceFailed},
 		{"another failure", time.Minute, []error{other}, serviceFailed},
 	} {

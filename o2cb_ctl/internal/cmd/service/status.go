@@ -43,7 +43,8 @@ func (s *service) isOnline(st libo2cb.Status) bool {
 	return st.Online && st.Cluster.Name == s.cluster
 }
 
-// onlineStatus prints one word, and has an exit status for each.
+// onlineStatus prints online, offline or error, and exits with 0, 1 or 2. If no cluster is selected, any
+// cluster that is online counts.
 func (s *service) onlineStatus() error {
 	st, err := s.Manager(true).Status(s.ctx)
 	switch {

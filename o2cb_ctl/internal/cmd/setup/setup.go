@@ -24,6 +24,8 @@ import (
 func Verbs(env *front.Env) []*cobra.Command {
 	node := newNode(env)
 	verbs := []*cobra.Command{newInit(env), node, newConverge(env), newStep(env)}
+	// These verbs change real machines, so they accept --root only for a dry run. node alone only prints its
+	// help.
 	for _, verb := range slices.Concat(verbs, node.Commands()) {
 		verb.PreRunE = func(cmd *cobra.Command, _ []string) error {
 			if dryRun, _ := cmd.Flags().GetBool("dry-run"); dryRun || cmd == node {
@@ -35,7 +37,8 @@ func Verbs(env *front.Env) []*cobra.Command {
 	return append(verbs, newInstallWarnings(env))
 }
 
-// newInstallWarnings is for the scripts of the packages. doctor has the same warning, but also reads disks and asks other nodes.
+// newInstallWarnings returns the hidden verb that the install scripts of the packages run. doctor prints the
+// same warning, but also reads disks and asks other nodes.
 func newInstallWarnings(env *front.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:    "install-warnings",
@@ -55,6 +58,7 @@ func newInstallWarnings(env *front.Env) *cobra.Command {
 	}
 }
 
+// newStep returns the hidden verb that init runs on each machine, once for each step.
 func newStep(env *front.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:    provision.StepVerb + " STEP",
@@ -153,7 +157,8 @@ Exit status:
 	return cmd
 }
 
-// refuseNodeVerb refuses a word after "node" that is none of its verbs.
+// refuseNodeVerb refuses a word after "node" that is not one of its verbs, and suggests the right command if
+// it can.
 func refuseNodeVerb(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 || args[0] == "help" {
 		return nil

@@ -25,7 +25,8 @@ func checkRequired(ctx context.Context, lines []fstab.Line, target string) error
 	return nil
 }
 
-// checkRequiredUnits ignores the line's own device, which mount(8) can use without udev.
+// checkRequiredUnits fails if the mount unit of l requires a unit that is not active. It ignores the line's
+// own device, which mount(8) can use without udev. properties returns nil if systemd does not answer.
 func checkRequiredUnits(l fstab.Line, properties func(unit string) map[string]string) error {
 	mount := properties(mountunit.Name("/", l))
 	if mount == nil {

@@ -17,7 +17,7 @@ func mountRounds(root string, lines []fstab.Line) (rounds [][]fstab.Line) {
 		if l.Type != "ocfs2" {
 			continue
 		}
-		next := 0
+		next := 0 // the first round that comes after all lines that l must follow
 		for i, round := range rounds {
 			for _, earlier := range round {
 				if needsOrder(root, earlier, l) || dependsOnAny(root, l, withDependents(root, lines, earlier)) {
@@ -48,6 +48,8 @@ func escapedTargets(lines []fstab.Line) (targets []string) {
 	return targets
 }
 
+// needsOrder reports whether two lines must not be mounted at the same time: they share a mount point or a
+// source, or one depends on the other.
 func needsOrder(root string, a, b fstab.Line) bool {
 	overlap := a.Target == b.Target || a.Source == b.Source
 	return overlap || dependsOn(root, a, b) || dependsOn(root, b, a)

@@ -73,7 +73,7 @@ func unitProperties(ctx context.Context, name string) map[string]string {
 	if err != nil {
 		return nil
 	}
-	// systemctl quotes a name that has a backslash, and doubles that.
+	// systemctl puts quotes around a name that contains a backslash, and doubles the backslash. Undo both.
 	text := strings.NewReplacer(`"`, "", `\\`, `\`).Replace(string(out))
 	properties := map[string]string{}
 	for line := range strings.Lines(text) {
