@@ -66,7 +66,9 @@ func (x groupIndex) runLevels(group string) (levels []string) {
 		names := l.Levels.Names()
 		// A list of levels without commas is ambiguous: Names returns the whole text first, and then each character.
 		// Only for digits, as in "345", are the characters meant as levels.
-		if text := string(l.Levels); !strings.Contains(text, ",") && strings.Trim(text, "0123456789") != "" {
+		text := string(l.Levels)
+		isOneWord := !strings.Contains(text, ",") && strings.Trim(text, "0123456789") != ""
+		if isOneWord {
 			names = names[:1]
 		}
 		for _, name := range names {

@@ -118,7 +118,7 @@ func (c *call) editTable(ctx context.Context, verb string) error {
 		return cli.BadUsage(errors.New("remove takes the whole group: omit --" + c.edit.service[0].Name))
 	case verb == wordRemove:
 		err = provision.RemoveService(ctx, c.edit.Options, manager, name)
-	case clusterVerbs[name] != clusterVerb{} || slices.Contains([]string{wordAdd, wordRemove, wordStatus, wordRestart, "check"}, name):
+	case isReservedName(name):
 		return cli.BadUsage(errors.New(name + " is a verb of clinit: give the service another name"))
 	default:
 		err = provision.AddService(ctx, c.edit.Options, manager, service.Spec{Name: name, Options: c.edit.service})
@@ -127,6 +127,12 @@ func (c *call) editTable(ctx context.Context, verb string) error {
 		return fmt.Errorf("%s was interrupted (%w); to complete it, type the same command again", verb, ctx.Err())
 	}
 	return err
+}
+
+// isReservedName reports whether name is one of the verbs that a new group must not have as its name.
+func isReservedName(name string) bool {
+	_, isClusterVerb := clusterVerbs[name]
+	return isClusterVerb || slices.Contains([]string{wordAdd, wordRemove, wordStatus, wordRestart, "check"}, name)
 }
 
 // checkReport is what clinit check --json prints. The findings are those of o2cb_ctl check.

@@ -339,12 +339,12 @@ func previewHeartbeat(ctx context.Context, env *front.Env, args []string, stop, 
 		return env.PrintDryRun(steps.String(), fmt.Sprintf("%d regions run: nothing to do", len(report.Running)))
 	}
 	preview := would.StartHeartbeat
-	steps := [2]string{"start heartbeat region %s\n", "add a user to heartbeat region %s\n"}
+	regionStep, userStep := "start heartbeat region %s\n", "add a user to heartbeat region %s\n"
 	var target string
 	var err error
 	if stop {
 		preview = would.StopHeartbeat
-		steps = [2]string{"stop heartbeat region %s\n", "remove a user from heartbeat region %s\n"}
+		regionStep, userStep = "stop heartbeat region %s\n", "remove a user from heartbeat region %s\n"
 		target, err = stopTarget(ctx, env, args[0])
 	} else {
 		var named libo2cb.Target
@@ -358,10 +358,11 @@ func previewHeartbeat(ctx context.Context, env *front.Env, args []string, stop, 
 	if err != nil {
 		return err
 	}
-	last := region.References == 0 || stop && region.References == 1
-	step := steps[1]
-	if last {
-		step = steps[0]
+	// The first user starts a region, and the last one stops it.
+	changesRegion := region.References == 0 || (stop && region.References == 1)
+	step := userStep
+	if changesRegion {
+		step = regionStep
 	}
 	return env.PrintDryRun(fmt.Sprintf(step, region.Region), "")
 }
