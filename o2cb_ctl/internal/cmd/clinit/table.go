@@ -72,8 +72,9 @@ func (e *editFlags) add(f *pflag.FlagSet) {
 	f.StringVar(&e.SSH, "ssh", "ssh", "`COMMAND` add, remove: how to reach the other nodes")
 }
 
-// isEdit reports whether the call is an add or a remove. Both words can also name a group of an older table, or a level
-// of the group that is named like this host. Then only a flag makes them verbs.
+// isEdit reports whether the call is an add or a remove, which edit the table. Both words can also name a
+// group of an older table, or a level of the group that has this host's name. If such a group exists, only a
+// flag of add or remove makes the word a verb.
 func (c *call) isEdit(verb string) (bool, error) {
 	confirmsEdit := c.edit.Yes && verb != "drain"
 	hasEditFlags := len(c.edit.service) > 0 ||
@@ -90,6 +91,7 @@ func (c *call) isEdit(verb string) (bool, error) {
 	case hasEditFlags || !isVerb || otherDaemon:
 		return hasEditFlags, nil
 	}
+	// No flag decides. The word is a verb unless "clinit [GROUP] LEVEL" would name an existing group.
 	group := verb
 	if len(c.args) == 1 {
 		group, _ = os.Hostname() // without it, no group has the name
@@ -116,7 +118,7 @@ func (c *call) editTable(ctx context.Context, verb string) error {
 		return cli.BadUsage(errors.New("remove takes the whole group: omit --" + c.edit.service[0].Name))
 	case verb == wordRemove:
 		err = provision.RemoveService(ctx, c.edit.Options, manager, name)
-	case clusterVerbs[name] != clusterVerb{} || slices.Contains([]string{wordAdd, wordRemove, wordStatus, wordRestart, "check"}, name):
+	case isReservedName(name):
 		return cli.BadUsage(errors.New(name + " is a verb of clinit: give the service another name"))
 	default:
 		err = provision.AddService(ctx, c.edit.Options, manager, service.Spec{Name: name, Options: c.edit.service})
@@ -125,6 +127,12 @@ func (c *call) editTable(ctx context.Context, verb string) error {
 		return fmt.Errorf("%s was interrupted (%w); to complete it, type the same command again", verb, ctx.Err())
 	}
 	return err
+}
+
+// isReservedName reports whether name is one of the verbs that a new group must not have as its name.
+func isReservedName(name string) bool {
+	_, isClusterVerb := clusterVerbs[name]
+	return isClusterVerb || slices.Contains([]string{wordAdd, wordRemove, wordStatus, wordRestart, "check"}, name)
 }
 
 // checkReport is what clinit check --json prints. The findings are those of o2cb_ctl check.
