@@ -160,8 +160,8 @@ func TestManualHasHistoricalOptions(t *testing.T) {
 		letters = append(letters, "-"+string(r))
 	}
 	slices.Sort(letters)
-	if got := options(sections(page(t, "o2cb_ctl.8"), 2)["HISTORICAL OPTIONS"]); !slices.Equal(got, letters) {
-		t.Errorf("HISTORICAL OPTIONS are %q, the program has %q", got, letters)
+	if got := options(sections(page(t, "o2cb_ctl.8"), 2)["OPTIONS OF THE C PROGRAM"]); !slices.Equal(got, letters) {
+		t.Errorf("OPTIONS OF THE C PROGRAM are %q, the program has %q", got, letters)
 	}
 	for name, usage := range map[string]string{"ocfs2_hb_ctl": legacy.HeartbeatControlUsage, "o2hbmonitor": o2hbmonitor.Usage + " -h"} {
 		var used []string

@@ -59,7 +59,7 @@ func newNBDOperator(t *testing.T) *nbdOperator {
 		setup.Type(t, b)
 	}
 	o := &nbdOperator{
-		operator: operator{t, nodes[0], nodes[1], nodes[:2], strings.NewReplacer("/dev/sdd1", "/dev/nbd1", "192.0.2.12", newAddress)},
+		operator: operator{t, nodes[0], nodes[1], nodes[:2], strings.NewReplacer("/dev/sdd1", "/dev/nbd1")},
 		server:   server,
 		page:     booted.Read(t, "docs/operate.md", places, "-S /dev/sdc1", "-S /dev/nbd0", "/dev/sdc1", "/dev/nbd2"),
 	}
@@ -141,7 +141,7 @@ func (o *nbdOperator) patch() {
 }
 
 func (o *nbdOperator) renumber() {
-	lines := o.section("Change the address of a node", 2)
+	lines := o.addressCommands()
 	o.typeOn(o.both[1:], "clhalt\nclnbd detach data\nip address del "+o.beta.Addr()+"/24 dev vec0; ip address add "+newAddress+"/24 dev vec0")
 	o.typeOn(o.server, "sed -i 's/,"+o.beta.Addr()+"$/,"+newAddress+"/' /etc/clnbd.conf\n"+restartServers)
 	o.typeOn(o.both, `sed 's/^`+o.beta.Addr()+`\b/`+newAddress+`/' /etc/hosts >/tmp/hosts; cat /tmp/hosts >/etc/hosts`+"\n"+lines[0])

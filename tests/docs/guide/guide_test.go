@@ -73,7 +73,7 @@ cd /root
 // typed after it, into the same nodes.
 func TestPages(t *testing.T) {
 	t.Run("guide, migrate", func(t *testing.T) { typePages(t, 2, "docs/guide.md", "docs/migrate.md", "docs/troubleshooting.md") })
-	t.Run("guide, operate", func(t *testing.T) { typePages(t, 3, "docs/guide.md", "docs/operate.md") })
+	t.Run("guide, operate", func(t *testing.T) { typePages(t, 3, "docs/guide.md", scriptingPage, "docs/operate.md") })
 }
 
 // typePages types every block on the nodes that its page names, on all of them at the same time. It
@@ -90,6 +90,10 @@ func typePages(t *testing.T, nodes int, pages ...string) {
 		names = append(names, []string{"alpha", "beta", "gamma"}[i], n.Name(), fmt.Sprintf("192.0.2.%d", i+1), n.Addr())
 	}
 	for _, page := range pages {
+		if page == scriptingPage {
+			typeScripting(t, c, strings.NewReplacer(names...))
+			continue
+		}
 		for _, b := range blocks(t, page) {
 			replaces := page == "docs/operate.md" && strings.Contains(b.Text, "\nmount /srv/data\n")
 			if replaces { // people name a disk in several ways; tests/packaging/boot has the UUID that init writes

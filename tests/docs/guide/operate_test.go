@@ -44,7 +44,7 @@ func TestProcedures(t *testing.T) {
 	c := booted.Machines(t, "bookworm-systemd-installed", 2, prepareMachine, lab.Names("alpha", "beta"),
 		lab.Disk("data", "192M"), lab.Disk("archive", "192M"), lab.Disk("by-hand", "192M"))
 	o := operator{t, c.Node(0), c.Node(1), c.Nodes(), strings.NewReplacer("/dev/sdb1", c.Disk(0), "/dev/sdd1", c.Disk(1),
-		"192.0.2.12", newAddress, "192.0.2.80", serviceAddress, "eth0", "vec0")}
+		"192.0.2.80", serviceAddress, "eth0", "vec0")}
 	o.typeOn(o.both, "apt-get -qq install nginx /root/o2cb_*.deb >/dev/null")
 	rig.Trust(o.alpha, o.beta)
 	rig.Trust(o.beta, o.alpha)
@@ -155,9 +155,18 @@ func (o operator) surviveMachine() {
 	o.serves(o.beta, o.alpha)
 }
 
+// addressCommands returns two scripts of docs/scripting.md, with beta as the node: the edit of the file, and its application to the kernel.
+func (o operator) addressCommands() []string {
+	o.Helper()
+	page := booted.Read(o.T, "docs/scripting.md", nil, "gamma", "beta", "192.0.2.13", newAddress)
+	block := page.Text(page.Blocks[page.Index(o.T, "o2cb_ctl apply")])
+	edit, apply, _ := strings.Cut(block, "\n")
+	return []string{edit, apply}
+}
+
 // changeAddress renumbers the node that runs the group. The other node takes the group and keeps its volumes.
 func (o operator) changeAddress() {
-	lines := o.section("Change the address of a node", 2)
+	lines := o.addressCommands()
 	o.typeOn(o.both[1:], "clhalt\n"+isOffline)
 	o.serves(o.alpha, o.beta)
 	o.typeOn(o.both[1:], "ip address del "+o.beta.Addr()+"/24 dev eth0; ip address add "+newAddress+"/24 dev eth0")

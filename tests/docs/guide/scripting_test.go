@@ -1,0 +1,147 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package guide
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/o2cb-go/o2cb/tests/harness/lab"
+)
+
+const scriptingPage = "docs/scripting.md"
+
+// A scripter types docs/scripting.md. alpha and beta have mounted the volume, and gamma has nothing installed.
+type scripter struct {
+	*testing.T
+	cluster      *lab.Cluster
+	alpha, gamma *lab.Node
+	names        *strings.Replacer // from the names and addresses of the page to those of the lab
+	left         []Block           // the blocks that have not been typed yet
+}
+
+// typeScripting types each block of the page in order, takes the steps that it describes in words, and checks what it promises.
+// At the end, the cluster has two nodes again.
+func typeScripting(t *testing.T, c *lab.Cluster, names *strings.Replacer) {
+	s := &scripter{T: t, cluster: c, alpha: c.Node(0), gamma: c.Node(2), names: names, left: blocks(t, scriptingPage)}
+	s.addNode()
+	s.changeAddress()
+	s.removeNode()
+	if len(s.left) > 0 {
+		t.Errorf("%s:%d: no test types this block", scriptingPage, s.left[0].Line)
+	}
+}
+
+// next types the next block, which must contain a text, and returns it.
+func (s *scripter) next(text string) Block {
+	s.Helper()
+	if len(s.left) == 0 || !strings.Contains(s.left[0].Text, text) {
+		s.Fatalf("the next block of %s should contain %q; these are left: %v", scriptingPage, text, s.left)
+	}
+	b := s.left[0]
+	s.left = s.left[1:]
+	s.typeBlock(b)
+	return b
+}
+
+func (s *scripter) typeBlock(b Block) {
+	s.Helper()
+	run(s.T, scriptingPage, b, s.names.Replace(b.Text), places(s.cluster, b.Where))
+}
+
+// state returns alpha's file, and the nodes in its kernel.
+func (s *scripter) state() string {
+	return s.alpha.MustShell("cat /etc/ocfs2/cluster.conf; cd /sys/kernel/config/cluster/web/node; grep . */num */ipv4_address").Stdout
+}
+
+// changesNothing types a command on alpha. It must exit with that status, and change neither the file nor the kernel.
+func (s *scripter) changesNothing(command string, status int) {
+	s.Helper()
+	before := s.state()
+	r := s.alpha.Shell(s.names.Replace(command))
+	s.Logf("alpha# %s\n%s%s", command, r.Stdout, r.Stderr)
+	if r.Status != status {
+		s.Errorf("%s: status %d, want %d", command, r.Status, status)
+	}
+	if after := s.state(); after != before {
+		s.Fatalf("%s has changed\n%sto\n%s", command, before, after)
+	}
+}
+
+// joined checks that the kernels of all nodes have gamma's address, and that gamma shares the volume with the others.
+func (s *scripter) joined(address string) {
+	s.Helper()
+	s.gamma.MustShell("echo " + address + " >/srv/data/from-new-node")
+	for _, n := range s.cluster.Nodes() {
+		n.MustShell(s.names.Replace("set -e; mountpoint /srv/data; cmp /srv/data/from-new-node /sys/kernel/config/cluster/web/node/gamma/ipv4_address"))
+	}
+}
+
+func (s *scripter) addNode() {
+	const add = "/root/add-node web gamma 3 192.0.2.3"
+	s.next("cat > /root/add-node")
+	s.next("tunefs.ocfs2")
+
+	s.Log("another node has the number, the address or the name")
+	s.changesNothing("/root/add-node web gamma 2 192.0.2.3", 239)
+	s.changesNothing("/root/add-node web gamma 3 192.0.2.2", 239)
+	s.changesNothing("/root/add-node web beta 3 192.0.2.3", 239)
+
+	s.Log("only the file has the node")
+	s.alpha.MustShell(s.names.Replace("o2cb_ctl -C -n gamma -t node -a cluster=web -a number=3 -a ip_address=192.0.2.3 -a ip_port=7777"))
+	s.changesNothing(add, 239)
+	s.changesNothing("o2cb_ctl plan", 2)
+	s.alpha.MustRun("o2cb_ctl", "apply", "--yes")
+	s.changesNothing(add, 0)
+
+	s.Log("only the kernel has the node, so the next block adds it to alpha's file, and to the file and the kernel of beta")
+	s.alpha.MustShell(s.names.Replace("o2cb_ctl -D -n gamma -t node"))
+	s.changesNothing("o2cb_ctl -D -u -n gamma -t node", 254)
+	s.changesNothing("o2cb_ctl plan", 2)
+	s.typeBlock(s.next(add))
+	s.changesNothing(add, 0)
+
+	s.next("apt install")
+	if r := s.gamma.Shell("o2cb_ctl -C -i -n other -t node -a cluster=web -a number=9 -a ip_address=192.0.2.99 -a ip_port=7777"); r.Status != 251 {
+		s.Errorf("-C -i without a running cluster: status %d, want 251\n%s", r.Status, r.Stderr)
+	}
+	s.gamma.MustRun("mkdir", "-p", "/etc/sysconfig", "/etc/sysctl.d")
+	for _, file := range []string{"/etc/sysconfig/o2cb", "/etc/sysctl.d/20-o2cb.conf"} {
+		s.gamma.WriteFile(file, s.alpha.Pull(file), 0o644)
+	}
+	s.next("service o2cb start")
+	s.joined(s.gamma.Addr())
+	s.Log(s.alpha.Shell("o2cb_ctl status").Stdout)
+
+	s.Log("the node and the cluster are in use")
+	s.changesNothing("o2cb_ctl -D -u -n gamma -t node", 251)
+	s.changesNothing("o2cb_ctl -D -u -n web -t cluster", 240)
+	s.changesNothing("o2cb_ctl -H -n web -t cluster -a online=no", 240)
+
+	s.Log("the kernel has other values than the file")
+	s.alpha.MustShell(s.names.Replace("o2cb_ctl -H -n gamma -t node -a number=4"))
+	s.changesNothing("/root/add-node web gamma 4 192.0.2.3", 239)
+	s.changesNothing("o2cb_ctl apply --yes", 1)
+	s.alpha.MustShell(s.names.Replace("o2cb_ctl -H -n gamma -t node -a number=3"))
+}
+
+func (s *scripter) changeAddress() {
+	address := s.names.Replace("192.0.2.13") // the replacer sees alpha's address, followed by a 3
+	s.next("service o2cb stop")
+	s.gamma.MustShell(fmt.Sprintf(`set -e
+		device=$(ip -o address show to %[1]s | awk '{ print $2 }')
+		ip address del %[1]s/24 dev $device
+		ip address add %[2]s/24 dev $device`, s.gamma.Addr(), address))
+	s.typeBlock(s.next("o2cb_ctl apply --yes"))
+	s.next("service o2cb start")
+	s.joined(address)
+}
+
+func (s *scripter) removeNode() {
+	s.next("--enabled=false")
+	s.typeBlock(s.next("o2cb_ctl -D -u"))
+	for _, n := range s.cluster.Nodes()[:2] {
+		n.MustShell(s.names.Replace("mountpoint /srv/data && ! grep gamma /etc/ocfs2/cluster.conf && test ! -e /sys/kernel/config/cluster/web/node/gamma"))
+	}
+}
