@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
+	"github.com/o2cb-go/o2cb/tests/harness/rig"
 )
 
 const scriptingPage = "docs/scripting.md"
@@ -78,6 +79,15 @@ func (s *scripter) joined(address string) {
 	}
 }
 
+// becomeHealthy types status once on each node, as the page says. The first node must then report no problem.
+func (s *scripter) becomeHealthy(nodes []*lab.Node) {
+	s.Helper()
+	for _, n := range nodes {
+		s.Logf("%s# o2cb_ctl status\n%s", n.Name(), n.Shell("o2cb_ctl status").Stdout)
+	}
+	rig.Await(s, nodes[0], "the cluster is healthy", "o2cb_ctl status | head -n 1 | grep -q ^healthy", "o2cb_ctl status")
+}
+
 func (s *scripter) addNode() {
 	const add = "/root/add-node web gamma 3 192.0.2.3"
 	s.next("cat > /root/add-node")
@@ -107,12 +117,12 @@ func (s *scripter) addNode() {
 		s.Errorf("-C -i without a running cluster: status %d, want 251\n%s", r.Status, r.Stderr)
 	}
 	s.gamma.MustRun("mkdir", "-p", "/etc/sysconfig", "/etc/sysctl.d")
-	for _, file := range []string{"/etc/sysconfig/o2cb", "/etc/sysctl.d/20-o2cb.conf"} {
+	for _, file := range []string{"/etc/sysconfig/o2cb", "/etc/default/o2cb", "/etc/sysctl.d/20-o2cb.conf"} {
 		s.gamma.WriteFile(file, s.alpha.Pull(file), 0o644)
 	}
 	s.next("service o2cb start")
 	s.joined(s.gamma.Addr())
-	s.Log(s.alpha.Shell("o2cb_ctl status").Stdout)
+	s.becomeHealthy(s.cluster.Nodes())
 
 	s.Log("the node and the cluster are in use")
 	s.changesNothing("o2cb_ctl -D -u -n gamma -t node", 251)
@@ -144,4 +154,5 @@ func (s *scripter) removeNode() {
 	for _, n := range s.cluster.Nodes()[:2] {
 		n.MustShell(s.names.Replace("mountpoint /srv/data && ! grep gamma /etc/ocfs2/cluster.conf && test ! -e /sys/kernel/config/cluster/web/node/gamma"))
 	}
+	s.becomeHealthy(s.cluster.Nodes()[:2])
 }
