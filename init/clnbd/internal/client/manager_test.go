@@ -3,6 +3,7 @@
 package client
 
 import (
+	"errors"
 	"net"
 	"strings"
 	"sync"
@@ -43,4 +44,21 @@ func TestRestartDuringRequest(t *testing.T) {
 	d.start(t.Context())
 	request.Wait()
 	d.stop()
+}
+
+// A disk that waits for the driver is attached with its latest line, even if the last start has selected another disk.
+func TestPendingDiskFollowsItsLine(t *testing.T) {
+	c := supervision.Config{Dir: t.TempDir(), Root: t.TempDir(), Log: silent.Or(nil), Timing: supervision.DefaultTiming}
+	m := NewManager(t.Context(), c, func() (Kernel, error) { return nil, errors.New("no driver") })
+	old, _ := config.Parse("clnbd.conf", "client data /dev/nbd0 192.0.2.1 10809")
+	edited, _ := config.Parse("clnbd.conf", "client data /dev/nbd0 192.0.2.2 10809")
+	if _, _, err := m.Start(old, supervision.Selection{}); err == nil {
+		t.Fatal("the start has succeeded without a driver")
+	}
+	if _, _, err := m.Start(edited, supervision.Selection{ID: "other"}); err != nil {
+		t.Fatal(err)
+	}
+	if got, want := m.pending["data"].String(), edited.Clients[0].String(); got != want {
+		t.Errorf("the disk would be attached with %q, want %q", got, want)
+	}
 }
