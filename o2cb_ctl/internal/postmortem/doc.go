@@ -32,7 +32,7 @@
 //  4. peers.go: if the logs of other nodes must not replace the cause, add it next to Oops and External.
 //  5. describe.go: write its summary and its fix in describe.
 //  6. Add a log to ends in explain_test.go, and the cause to weakerCauses and requiredPhrases in property_test.go.
-//  7. Add the cause to why --json in docs/man/o2cb_ctl.8.md.
+//  7. Add the cause to why --json in docs/man/o2cb_ctl.8.md, and to the table in docs/reboot.md.
 //
 // The tests in verdict_test.go fail until the cause has its comment, its description and its place in the manual.
 package postmortem

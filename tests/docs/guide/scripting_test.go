@@ -79,13 +79,11 @@ func (s *scripter) joined(address string) {
 	}
 }
 
-// becomeHealthy types status once on each node, as the page says. The first node must then report no problem.
-func (s *scripter) becomeHealthy(nodes []*lab.Node) {
+// becomeHealthy waits until alpha reports no problem. It types no status on the other nodes, because that would publish
+// their configuration, which -i and -u must have done already.
+func (s *scripter) becomeHealthy() {
 	s.Helper()
-	for _, n := range nodes {
-		s.Logf("%s# o2cb_ctl status\n%s", n.Name(), n.Shell("o2cb_ctl status").Stdout)
-	}
-	rig.Await(s, nodes[0], "the cluster is healthy", "o2cb_ctl status | head -n 1 | grep -q ^healthy", "o2cb_ctl status")
+	rig.Await(s, s.alpha, "the cluster is healthy", "o2cb_ctl status | head -n 1 | grep -q ^healthy", "o2cb_ctl status")
 }
 
 func (s *scripter) addNode() {
@@ -122,7 +120,7 @@ func (s *scripter) addNode() {
 	}
 	s.next("service o2cb start")
 	s.joined(s.gamma.Addr())
-	s.becomeHealthy(s.cluster.Nodes())
+	s.becomeHealthy()
 
 	s.Log("the node and the cluster are in use")
 	s.changesNothing("o2cb_ctl -D -u -n gamma -t node", 251)
@@ -154,5 +152,5 @@ func (s *scripter) removeNode() {
 	for _, n := range s.cluster.Nodes()[:2] {
 		n.MustShell(s.names.Replace("mountpoint /srv/data && ! grep gamma /etc/ocfs2/cluster.conf && test ! -e /sys/kernel/config/cluster/web/node/gamma"))
 	}
-	s.becomeHealthy(s.cluster.Nodes()[:2])
+	s.becomeHealthy()
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 	"github.com/o2cb-go/o2cb/libo2cb/stack"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/child"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 )
 
@@ -47,7 +48,12 @@ func (o *o2cb) registerCluster(ctx context.Context) error {
 	}
 	options := o.Options(true)
 	options.File = f
-	return o.saySteps(libo2cb.New(options).Register(ctx, name))
+	report, err := libo2cb.New(options).Register(ctx, name)
+	if err == nil && len(report.Steps) > 0 {
+		// This may have added a node to a running cluster, which the other nodes compare with their own.
+		child.Republish(ctx, o.Manager(false))
+	}
+	return o.saySteps(report, err)
 }
 
 // unregisterCluster removes the kernel's cluster, whatever the file says.
