@@ -13,8 +13,9 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/verdict"
 )
 
-// backlog is what failed deliveries leave to do. A retry describes the present state, so without a backlog it
-// would omit a problem that has ended in the meantime. That is the usual case if the cluster runs the relay.
+// backlog remembers the problems whose message could not be delivered. A retry describes the present state, so
+// without a backlog it would omit a problem that has ended in the meantime. That is the usual case if the mail relay
+// is a service of the cluster itself.
 type backlog struct {
 	Unsent map[string]unsentProblem `json:",omitempty"` // by the key of the problem
 	Failed bool                     `json:",omitempty"` // this node's last delivery has failed
@@ -40,6 +41,7 @@ func (s *state) recordResult(m message, sent bool, err error) {
 	}
 }
 
+// addUnsent remembers a problem of a message that was not delivered, unless it is known or was reported earlier.
 func (s *state) addUnsent(m message, p verdict.Problem) {
 	c, place := conditionOf(verdict.Cluster{Problems: []verdict.Problem{p}}), ""
 	if p.Own {
@@ -75,8 +77,9 @@ func (s *state) keepEndedProblems(present condition) {
 	}
 }
 
-// retestDelivery sends a notice if another node has sent the message that this one could not. Only a delivery
-// proves that this node can send again, and its verdict is degraded until then.
+// retestDelivery sends a test message if this node's last delivery has failed, and nothing is pending any more. That
+// happens when another node has sent the message. Only a delivery proves that this node can send again, and its
+// verdict is degraded until then.
 func (s *state) retestDelivery(ctx context.Context) {
 	if !s.Failed {
 		return

@@ -31,6 +31,7 @@ type outputError struct{ reason, output string }
 
 func (e *outputError) Error() string { return e.reason }
 
+// outputOf returns the output in an [outputError], or "" for any other error.
 func outputOf(err error) string {
 	if e, is := errors.AsType[*outputError](err); is {
 		return e.output
@@ -101,6 +102,7 @@ func run(ctx context.Context, in io.Reader, env []string, program string, args .
 	cmd.Stdout = output
 	cmd.Stderr = output
 	cmd.SysProcAttr, cmd.WaitDelay = &syscall.SysProcAttr{Setpgid: true}, time.Second
+	// The negative ID kills the program's whole process group.
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	if err = cmd.Run(); err == nil || errors.Is(err, exec.ErrWaitDelay) {
 		return nil

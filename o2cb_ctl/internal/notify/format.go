@@ -11,6 +11,9 @@ import (
 	"unicode/utf16"
 )
 
+// Chat services accept different JSON at their webhooks, and texts of different lengths. This file recognizes the
+// service by the URL, and builds the body of the request.
+
 // format is the kind of JSON that a webhook accepts.
 type format int
 
@@ -35,14 +38,16 @@ const (
 	teamsBytes = 28000
 )
 
+// formatOf returns the format for a webhook's URL. It returns allFields for an unknown service.
 func formatOf(to *url.URL) format {
 	host := "." + strings.TrimSuffix(strings.ToLower(to.Hostname()), ".")
 	in := func(domains ...string) bool {
 		return slices.ContainsFunc(domains, func(domain string) bool { return strings.HasSuffix(host, "."+domain) })
 	}
 	switch {
+	// Only an incoming webhook of Slack gets its format. A workflow of Slack has another path, and can read any
+	// field.
 	case in("hooks.slack.com", "hooks.slack-gov.com") && strings.HasPrefix(to.Path, "/services/"):
-		// Slack's workflows can read any field.
 		return slack
 	case in("discord.com", "discordapp.com"):
 		if strings.HasSuffix(strings.TrimSuffix(to.Path, "/"), "/slack") {
@@ -61,7 +66,8 @@ func formatOf(to *url.URL) format {
 
 type object = map[string]any
 
-// body returns the JSON of a message. The text may quote the output of a service, which must not mention any user.
+// body returns the JSON of a message. The text may quote the output of a service, so anything in it that would
+// mention (notify) users of the chat is escaped or disabled.
 func (f format) body(m message) []byte {
 	switch f {
 	case slack:
@@ -133,6 +139,7 @@ func workflowBody(m message) []byte {
 		message
 	}{newCard(m.Text), m}
 	both.Text = codeBlock(m.Text, teamsLimit, "<", "&lt;")
+	// Halve the lists until the request fits.
 	for len(encode(both)) > teamsBytes && len(both.Events)+len(both.Problems) > 0 {
 		both.Events = both.Events[:len(both.Events)/2]
 		both.Problems = both.Problems[:len(both.Problems)/2]
@@ -167,6 +174,7 @@ func shorten(text string, limit int) string {
 	return text
 }
 
+// textLength returns the length of a text in UTF-16 code units.
 func textLength(text string) (units int) {
 	for _, r := range text {
 		units += utf16.RuneLen(r)

@@ -17,7 +17,8 @@ import (
 
 // This file writes the text of messages. send.go sends them.
 
-// notice returns a message about the messages themselves. The %s in subject is the name of this node.
+// notice returns a message that is not about the cluster's health, such as a test message. The %s in subject is
+// replaced by the name of this node.
 func notice(ctx context.Context, word verdict.Word, subject, text string) message {
 	m := message{Time: time.Now(), Verdict: word, Events: []string{}, Problems: []verdict.Problem{}}
 	m.Sender, _ = os.Hostname()
@@ -55,8 +56,10 @@ func compose(c verdict.Cluster, s *state, now time.Time) message {
 		Problems: c.Problems,
 	}
 	subjects := slices.Sorted(maps.Keys(s.Events))
+	// The loss of a node causes the moves of its groups, so the subjects from "node" on are listed first. groups is
+	// the number of subjects that sort before them.
 	groups, _ := slices.BinarySearch(subjects, "node")
-	for _, subject := range slices.Concat(subjects[groups:], subjects[:groups]) { // the cause comes first
+	for _, subject := range slices.Concat(subjects[groups:], subjects[:groups]) { // the nodes, then the groups
 		if text := oneLine(s.Events[subject], 500); !slices.Contains(m.Events, text) {
 			// A problem of several groups has several subjects.
 			m.Events = append(m.Events, text)
@@ -78,6 +81,7 @@ func compose(c verdict.Cluster, s *state, now time.Time) message {
 	if c.Verdict == verdict.Healthy {
 		headline += " again"
 	}
+	// The subject is the headline and the first event or problem.
 	parts := slices.Concat([]string{headline}, m.Events, reasons)
 	if c.Verdict.Compare(verdict.Down) >= 0 { // a move is not the headline while the group runs nowhere
 		parts = append([]string{headline}, reasons...)
@@ -92,6 +96,7 @@ func compose(c verdict.Cluster, s *state, now time.Time) message {
 	return m
 }
 
+// section returns a title with at most maxLines indented lines, or "" if there are no lines.
 func section(title string, lines []string) string {
 	if len(lines) == 0 {
 		return ""

@@ -12,20 +12,24 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/verdict"
 )
 
+// An outage is a problem that makes the verdict "down" for a group that has run before. This file times the alarm
+// about it. Times are readings of the monotonic clock, and 0 means never.
+
 // downPrefix begins the key of each problem that makes the verdict "down". For a group, its name follows.
 const downPrefix = string(verdict.Down) + ": "
 
 // outageTimer times the alarm for an outage that no message has reported. That alarm cannot wait for a stable cluster,
 // because clinit keeps restarting a broken service.
 type outageTimer struct {
-	DownAt, UpAt time.Duration // when it began, and when it ended
+	DownAt, UpAt time.Duration // when the outage began, and when it ended; UpAt is 0 while it lasts
 	HasStalled   bool          // the cluster has stalled since DownAt
 	HaveRun      []string      // the groups that have run since their last planned stop
 }
 
 // alarmDue records an observation, and returns when the alarm is due. It returns 0 if there is no new outage.
 func (s *state) alarmDue(o observation, now time.Duration) time.Duration {
-	// A first start can have the verdict "down" too, for example while clinit add starts the daemons.
+	// Only a group that has run can have an outage. A first start can have the verdict "down" too, for example while
+	// clinit add starts the daemons.
 	s.HaveRun = slices.Compact(slices.Sorted(slices.Values(slices.Concat(s.HaveRun, o.running))))
 	s.HaveRun = slices.DeleteFunc(s.HaveRun, func(group string) bool { return o.leaving || slices.Contains(o.stopped, group) })
 	reported := s.Reported.keys()
@@ -33,11 +37,13 @@ func (s *state) alarmDue(o observation, now time.Duration) time.Duration {
 		group, isDown := strings.CutPrefix(key, downPrefix)
 		return isDown && !slices.Contains(reported, key) && slices.Contains(s.HaveRun, group)
 	}
-	if s.UpAt != 0 && now-s.UpAt > settleTime { // a service that keeps crashing also runs for moments
+	// An outage is over only after settleTime, because a service that keeps crashing also runs for moments.
+	if s.UpAt != 0 && now-s.UpAt > settleTime {
 		s.DownAt, s.HasStalled = 0, false
 	}
 	isOwn := slices.ContainsFunc(o.Own, isNewOutage)
-	mayAlarm := !o.stalled || o.rank == 0 // without receipts, every node would send
+	// Receipts cannot be used during a stall. So that not every node sends, only the lowest live node does.
+	mayAlarm := !o.stalled || o.rank == 0 // for a shared problem
 	if !isOwn && !(mayAlarm && slices.ContainsFunc(o.Shared, isNewOutage)) {
 		s.UpAt = cmp.Or(s.UpAt, now)
 		return 0
@@ -50,8 +56,9 @@ func (s *state) alarmDue(o observation, now time.Duration) time.Duration {
 	return s.DownAt + settleTime + o.turn()
 }
 
-// acceptAlarm notes that another node has sent the first alarm. The outage may end before this node's turn. It would
-// then take a later outage for a new problem, and end the throttling.
+// acceptAlarm marks the present outage as reported if a receipt shows that another node has sent its alarm. This
+// cannot wait for this node's turn, because the outage may end before it. This node would then take a later outage
+// for a new problem, and end the throttling.
 func (s *state) acceptAlarm(to string, now time.Duration, exchange func(next []byte) []byte) {
 	if s.DownAt == 0 || s.UpAt != 0 || s.HasStalled || !s.HasNewProblem {
 		return

@@ -19,6 +19,9 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/verdict"
 )
 
+// This file reacts to a change of the settings file. It shows the new shared settings to the other nodes, and sends a
+// last message to a recipient that was removed from O2CB_NOTIFY.
+
 // Watch starts these jobs after a change of the settings. They write a roundResult, whose Wait asks for a retry.
 const (
 	// publishJob shows the new settings to the other nodes, which would otherwise compare theirs with the old ones.
@@ -61,12 +64,12 @@ func sendLastMessage(ctx context.Context, value string) roundResult {
 
 // settingsWatch follows the settings of this machine.
 type settingsWatch struct {
-	shared    []settings.Change
-	recipient string // O2CB_NOTIFY; empty if it is not valid
+	shared    []settings.Change // the shared settings at the last update; nil before the first
+	recipient string            // O2CB_NOTIFY; empty if it is not valid
 
-	former   string // the recipient that gets a last message
-	attempts int    // that are left for that message
-	dueAt    time.Time
+	former   string    // the recipient that gets a last message
+	attempts int       // how many attempts are left for that message; 0: none is to be sent
+	dueAt    time.Time // the time of the next attempt
 }
 
 // update takes the present settings, and reports whether a shared one has changed.

@@ -13,7 +13,8 @@ import (
 	"strings"
 )
 
-// post sends a message to a webhook. Unlike a client, a transport follows no redirect, and its errors do not quote the URL.
+// post sends a message to a webhook. The URL is a secret. So post uses a transport and not an http.Client, which
+// would follow redirects and quote the URL in its errors.
 func post(ctx context.Context, transport http.RoundTripper, to *url.URL, m message) error {
 	format := formatOf(to)
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, to.String(), bytes.NewReader(format.body(m)))

@@ -11,8 +11,8 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/postmortem/logline"
 )
 
-// This file recognises the failed sends of docs/kernel-faults.md. In fault 21, requests to a silent node fill a send buffer.
-// In fault 22, a security module denies a request.
+// This file recognizes two faults of the kernel from docs/kernel-faults.md, in which a send to another node fails. In
+// fault 21, requests to a silent node fill the TCP send buffer. In fault 22, SELinux or AppArmor denies a request.
 
 const enlargeBuffers = "Enlarge the send buffers on each node: o2cb_ctl doctor prints the command. This is fault 21 in kernel-faults.md."
 
@@ -25,10 +25,12 @@ func (b *boot) suggestsFullBuffer(v *Verdict, at logline.Time) bool {
 	return b.crashedAfterSend(v, at, "-512")
 }
 
-// crashedAfterSend reports whether the cluster stack crashed right after a send had failed with that result.
+// crashedAfterSend reports whether the cluster stack crashed right after a send had failed. result is the negative
+// error number of that send, as the kernel prints it.
 func (b *boot) crashedAfterSend(v *Verdict, at logline.Time, result string) bool {
 	switch oops, function := b.lastOops(); {
-	case v.Cause == Panic && v.reason == "BUG!": // an architecture without a trap for BUG() prints no oops
+	case v.Cause == Panic && v.reason == "BUG!":
+		// An architecture without a trap for BUG() prints no oops, so the time of the panic is that of the crash.
 	case (v.Cause == Oops || v.Cause == Panic && v.afterOops) && oops != nil && isInClusterStack(oops.text, function):
 		at = oops.at
 	default:

@@ -11,6 +11,9 @@ import (
 	"github.com/o2cb-go/o2cb/internal/lazy"
 )
 
+// This file shortens the timeline of "o2cb_ctl history". It drops routine steps, drops the messages that merely
+// follow from the death of a node, and merges the repeated crashes of a service.
+
 var (
 	// routineStep matches the steps of a join, a leave and a recovery, and harmless errors.
 	routineStep = lazy.Regexp(`^(?:o2dlm: (?:Joining domain|Leaving domain|Node \d+ (?:joins|leaves) domain|End recovery|Node \d+ \(\w+\) is the Recovery Master)` +
@@ -46,6 +49,7 @@ func Condense(events []Happening) []Happening {
 		levels: map[string]string{},
 		lost:   map[[2]string]bool{},
 	}
+	// A line can precede the one that explains it, so collect the names and the deaths of the nodes first.
 	for _, h := range events {
 		if m := connectionLine().FindStringSubmatch(h.Text); m != nil {
 			c.names[m[3]] = m[2]
@@ -69,8 +73,9 @@ func Condense(events []Happening) []Happening {
 // loopGap is the longest time between two crashes of one loop.
 const loopGap = time.Minute
 
-// foldCrashLoops shows the crashes of a line once, with their number, and only the last return of its group. Any other
-// event of their node ends a loop.
+// foldCrashLoops merges the repeated crashes of a command of clinit into one event with a count. Of the restarts of
+// its group in between, it keeps only the last. Any other event of the same node ends a loop. An event is dropped by
+// emptying its text.
 func foldCrashLoops(events []Happening) []Happening {
 	loops := map[string]map[string]int{} // by node and text, the index of the event that is shown
 	for i := range events {
@@ -90,23 +95,25 @@ func foldCrashLoops(events []Happening) []Happening {
 		h.last = cmp.Or(h.last, h.Time)
 		shown, repeats := loops[h.Node][key]
 		switch earlier := &events[shown]; {
-		case !repeats || h.Time.Sub(earlier.last) > loopGap:
+		case !repeats || h.Time.Sub(earlier.last) > loopGap: // the first of a loop
 			loops[h.Node][key] = i
-		case isCrash:
+		case isCrash: // count it in the earlier event
 			earlier.Times, earlier.last = max(earlier.Times, 1)+max(h.Times, 1), h.last
 			h.Text = ""
-		default:
+		default: // the group runs again: keep only this latest report
 			earlier.Text, loops[h.Node][key] = "", i
 		}
 	}
 	return slices.DeleteFunc(events, func(h Happening) bool { return h.Text == "" })
 }
 
+// death says when the node with a number was declared dead.
 type death struct {
 	number string
 	at     time.Time
 }
 
+// condenser has what isNews knows about the timeline.
 type condenser struct {
 	names  map[string]string  // of nodes, by number
 	deaths map[string][]death // by the node that has logged them
@@ -114,7 +121,8 @@ type condenser struct {
 	lost   map[[2]string]bool // by node and peer: the end of their connection was shown
 }
 
-// isNews reports whether an event adds something to those before it.
+// isNews reports whether an event adds something to those before it. It updates c, so it must be called in the order
+// of the events.
 func (c *condenser) isNews(h Happening) bool {
 	near := func(d death) bool { return h.Time.Sub(d.at).Abs() <= causeWindow }
 	if routineStep().MatchString(h.Text) || effectOfDeath().MatchString(h.Text) && slices.ContainsFunc(c.deaths[h.Node], near) {
@@ -129,6 +137,8 @@ func (c *condenser) isNews(h Happening) bool {
 	if m == nil || m[1] == "Connection to" {
 		return true
 	}
+	// Show the end of a connection unless the peer's death explains it. Show a new connection only if the end of the
+	// previous one was shown.
 	link := [2]string{h.Node, m[2]}
 	if m[1] == "No longer connected to" {
 		isCause := func(d death) bool { return d.number == m[3] && h.Time.Sub(d.at).Abs() <= endGrace }
@@ -140,8 +150,8 @@ func (c *condenser) isNews(h Happening) bool {
 	return wasLost
 }
 
-// supersededSteps returns the indexes of the steps of groups that have led to a further event. A start or a stop that
-// never ended is not among them.
+// supersededSteps returns the indexes of the intermediate steps of groups, such as STARTING, that another event of
+// the same group follows. A start or a stop that never ended is not among them.
 func supersededSteps(events []Happening) map[int]bool {
 	type progress struct {
 		step  int  // the index of the last event if that was only a step, or -1

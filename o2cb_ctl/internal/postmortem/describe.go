@@ -15,6 +15,10 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/postmortem/logline"
 )
 
+// This file writes the two texts of a verdict: the summary, which says what happened, and the fix, which says what to
+// check. In all functions here, name is the node as the subject of a sentence, and at is a phrase like " at
+// 04:01:35", or "".
+
 // facts are what the analysis has found. describe turns them into the summary and the fix.
 type facts struct {
 	boot   *boot
@@ -80,8 +84,9 @@ const (
 	enableRecording = " To record the reason next time, follow the advice of o2cb_ctl doctor."
 )
 
-// describe writes the summary and the fix.
+// describe sets Summary and Fix from the cause and the facts. It is called again when more is known.
 func (v *Verdict) describe() {
+	// The year is 0 if the log has none, and 1 if the clock is unknown.
 	if v.at.Clock.Year() > 1 {
 		v.At = v.at.Clock
 	}
@@ -91,6 +96,7 @@ func (v *Verdict) describe() {
 	} else if v.Time != "" {
 		at = " " + v.Time
 	}
+	// byKernel begins the summary for the causes in which the node's own kernel has reset it.
 	byKernel := fmt.Sprintf("%s was reset by its own kernel%s: ", name, at)
 	switch {
 	case !v.Certain && v.Open:
@@ -147,6 +153,7 @@ func (v *Verdict) describe() {
 	case Silent:
 		v.describeSilent(name, at)
 	}
+	// Add the findings that can accompany several causes.
 	if v.fullBuffer && slices.Contains([]Cause{Disk, Oops, Panic}, v.Cause) { // the logs of other nodes can change the cause
 		v.describeFullBuffer()
 	}
@@ -162,6 +169,7 @@ func (v *Verdict) describe() {
 	v.Summary += "."
 }
 
+// diskText says how the heartbeat disk failed, as the end of a sentence.
 func (v *Verdict) diskText() string {
 	disk := "the shared disk"
 	if v.device != "" {
@@ -192,6 +200,7 @@ func (v *Verdict) silenceText() string {
 	return "at least " + inSeconds(v.silence)
 }
 
+// networkText says which nodes were lost and why this node had to reset, as the end of a sentence.
 func (v *Verdict) networkText() string {
 	lost := "it had lost the network to "
 	if len(v.silentPeers) == 0 {
@@ -248,6 +257,8 @@ func (v *Verdict) describeNoEnd(name, at string) {
 	}
 }
 
+// describeSilent describes a boot whose log gives no reason for its end. It lists the causes that the evidence leaves
+// possible.
 func (v *Verdict) describeSilent(name, at string) {
 	if v.Open && v.Fenced == nil {
 		v.describeNoEnd(name, at)
@@ -271,6 +282,7 @@ func (v *Verdict) describeSilent(name, at string) {
 		causes = "a power cut, a reset, or a kernel panic"
 		v.Fix += " When the node runs again, type o2cb_ctl why " + v.Node + ": it may have kept the reason."
 	case !b.fromDaemon, b.pstoreBackend != "":
+		// A console or pstore would have shown a panic, so the default causes apply.
 	case b.hasOtherPrograms:
 		causes = "a power cut, a reset by hand, or a kernel panic. The last 40 s of its log may be lost"
 		v.Fix += others + enableRecording

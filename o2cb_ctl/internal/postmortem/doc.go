@@ -4,6 +4,17 @@
 // of this project, a panic, a person, or a power cut. It names a cause only if a log has a message that shows
 // it. The package reads no files and asks no nodes: packages gather and inquiry do that.
 //
+// The package uses these words:
+//   - The end of a node is the reset, crash, shutdown or power cut that ends one of its boots.
+//   - A [Verdict] gives the cause of one end, with the evidence.
+//   - An event is a line of a log whose meaning is known.
+//   - A peer is another node of the cluster.
+//   - Each node writes a heartbeat to the shared disk. If it cannot for the dead time, its kernel resets it, and its
+//     peers declare it dead (evict it).
+//   - clinit is the daemon that runs the cluster's services, which it calls groups. o2cb-fence is the service that
+//     fences dead nodes, and o2hbmonitor logs late heartbeats.
+//   - pstore is the kernel's store for its last messages, which survives a reset.
+//
 // [Explain] is a pure function from the text of a log to verdicts:
 //
 //	logline      splits the text into lines with a time, a host and a program

@@ -13,8 +13,8 @@ import (
 // resetter is something other than O2CB that ends a node, and announces it.
 type resetter struct {
 	programs []string // that write the announcement; "" is the kernel
-	phrases  []string
-	name     string
+	phrases  []string // any one of them identifies the announcement
+	name     string   // for the summary
 	fix      string
 }
 
@@ -25,7 +25,8 @@ const checkCorosync = "Find out why the node lost the quorum of corosync: journa
 var pacemakerPrograms = []string{"pacemaker-fenced", "pacemaker-controld",
 	"pacemaker-contr", "pacemaker-fence", "stonith-ng", "crmd"}
 
-// The kernel's "watchdog did not stop!" is missing here: a clean shutdown prints it too.
+// resetters are the known announcements. The kernel's "watchdog did not stop!" is not one of them, because a clean
+// shutdown prints it too.
 var resetters = []resetter{
 	{[]string{"watchdog-mux"}, []string{"watchdog expired", "exit watchdog-mux with active connections"},
 		"the watchdog of Proxmox HA", checkCorosync},
@@ -81,6 +82,7 @@ func (b *boot) explainExternal(v *Verdict, end logline.Time) bool {
 		return false
 	}
 	v.Cause, v.resetter = External, e.resetter
+	// While watchdog fencing is active, softdog acts for o2cb-fence.
 	if e.resetter.name == softdog && v.watchdogActive {
 		v.Cause = Watchdog
 	}

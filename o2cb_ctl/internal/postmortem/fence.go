@@ -13,6 +13,10 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/postmortem/logline"
 )
 
+// This file explains the ends in which the other nodes had a part: they declared the node dead while it still ran, or
+// they fenced it. To fence a node is to make sure that it no longer writes, for example by switching it off. The
+// fencing node leaves a record of that in the fenced node's heartbeat block.
+
 // fenceService is the name of the service o2cb-fence in a log.
 const fenceService = "o2cb-fence"
 
@@ -45,6 +49,8 @@ func (b *boot) checkDeclaredDead(v *Verdict, end logline.Time) {
 	if reset != nil && logtext.DeclaredDead.Matches(reset.detail) {
 		v.declaredDead = reset.detail
 	}
+	// A reservation conflict shows that the node had lost its key to the disk. It does not explain an end that has a
+	// clear cause of its own.
 	isLocalCrash := v.Cause == Panic && (strings.HasPrefix(v.reason, outOfMemory) || v.reason == sysrqCrashMessage)
 	unrelated := v.Cause == Network || isLocalCrash
 	v.writesRefused = !unrelated && latest(b.events, end, conflictWindow, reservationConflict) != nil
@@ -109,10 +115,10 @@ func (v *Verdict) describeDeclaredDead(name, at, byKernel string) {
 
 // The values of fence.Event.Cause.
 const (
-	bySilence      = "silence"
-	byCommand      = "command"
-	byConfirmation = "confirmed"
-	byWatchdog     = "watchdog"
+	bySilence      = "silence"   // another node has switched it off because it was silent
+	byCommand      = "command"   // an administrator's command has switched it off
+	byConfirmation = "confirmed" // an administrator has confirmed that it was off
+	byWatchdog     = "watchdog"  // another node has waited for its watchdog
 )
 
 // heartbeatBlock is the source of the fence record that a node finds after its next boot.
@@ -126,6 +132,7 @@ func (e *event) readFence(l logline.Line) {
 	case "":
 		text = strings.TrimPrefix(strings.TrimPrefix(text, fenceService+": "), "o2cb: ")
 	case fenceService, "o2cb":
+		// Their lines need no trimming.
 	default:
 		return
 	}
@@ -134,6 +141,8 @@ func (e *event) readFence(l logline.Line) {
 		e.readWatchdog(text)
 		return
 	}
+	// One of the two has matched. values[0] is the fenced node (ofOther) or the time of the fence (ofThis), and
+	// values[1] says how it was fenced.
 	values := slices.Concat(ofOther, ofThis)
 	for cause, how := range logtext.HowFenced() {
 		by := how.Parse(values[1])
@@ -209,8 +218,8 @@ func (v *Verdict) canBeFencedAt(at time.Time) bool {
 	return v.Cause != Reboot && v.at.Clock.Sub(at) <= clockError
 }
 
-// setFenced records a fence. Only a command against a running node is the cause of its end. A silent node
-// may have been dead already.
+// setFenced records a fence in the verdict. The fence becomes the cause of the end only if it was a command against a
+// running node. A node that was fenced for its silence may have been dead already.
 func (v *Verdict) setFenced(f fence.Event) {
 	v.Fenced = &f
 	if f.Cause == byWatchdog && v.Cause == External && v.resetter.name == softdog { // the log lacks the start of watchdog fencing

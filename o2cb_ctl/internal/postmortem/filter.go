@@ -14,6 +14,9 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/postmortem/logline"
 )
 
+// This file limits the memory that a huge log needs. A short log is kept whole. In a long one, lines that repeat each
+// other form a series, and only the first and the latest lines of each series are kept.
+
 const (
 	// A log up to maxUnfiltered is kept whole. Of a longer one, at most maxFiltered is kept. Each line
 	// counts lineCost more than its length, for the memory that it takes once it is parsed.
@@ -43,22 +46,22 @@ func ReadLog(in io.Reader) (log string, gaps []string, err error) {
 // logFilter reduces a log of any length to the lines that can explain an end. It groups similar lines into
 // series, and keeps the first and the latest lines of each.
 type logFilter struct {
-	unfiltered   []string // the whole log, until it exceeds maxUnfiltered
-	size         int
-	count        int
-	series       map[seriesKey]*series
-	hosts        map[string]*segment
-	direction    int  // steps forward in time minus steps backward; negative for a reversed log
-	dropped      int  // lines of which no repeat is kept
-	tooManyHosts bool // the log has more than maxHosts
+	unfiltered   []string              // the whole log, until it exceeds maxUnfiltered
+	size         int                   // the estimated memory of the kept lines, in bytes
+	count        int                   // how many lines were filtered so far; it numbers them
+	series       map[seriesKey]*series // nil while the log is kept whole
+	hosts        map[string]*segment   // the present segment of each machine
+	direction    int                   // steps forward in time minus steps backward; negative for a reversed log
+	dropped      int                   // lines of which no repeat is kept
+	tooManyHosts bool                  // the log has more than maxHosts
 }
 
 // segment is a part of a machine's log in which it neither starts nor ends.
 type segment struct {
-	number int
-	last   logline.Time
-	uptime time.Duration
-	ended  logline.Time
+	number int           // the number of its first line, which identifies it
+	last   logline.Time  // the time of its last line
+	uptime time.Duration // the highest so far
+	ended  logline.Time  // the time of an event that ends the boot, or NoTime
 }
 
 // seriesKey says which lines repeat each other.
@@ -79,7 +82,7 @@ type series struct {
 
 type keptLine struct {
 	number int
-	second int64 // 0 if it is not known
+	second int64 // the second in which it was logged; 0 if that is not known
 	text   string
 }
 
@@ -103,6 +106,7 @@ func (s *logFilter) add(raw []byte) {
 	}
 }
 
+// filter adds a line to its series, and frees memory if necessary.
 func (s *logFilter) filter(text string) {
 	s.count++
 	l := parseLine(text)
@@ -131,7 +135,7 @@ func (s *logFilter) filter(text string) {
 	}
 	kept := keptLine{number: s.count, text: text}
 	if l.At.Uptime >= 0 {
-		kept.second = 1 + int64(l.At.Uptime/time.Second)
+		kept.second = 1 + int64(l.At.Uptime/time.Second) // plus 1, because 0 means unknown
 	} else if l.At.Known() {
 		kept.second = l.At.Clock.Unix()
 	}
@@ -141,7 +145,9 @@ func (s *logFilter) filter(text string) {
 	}
 }
 
-// segmentOf returns the number of the segment to which a line belongs.
+// segmentOf returns the number of the segment to which a line belongs. It begins a new segment at any sign of a new
+// boot or an older file, so that the first and last lines of each boot are kept. It returns 0 for a host beyond
+// maxHosts.
 func (s *logFilter) segmentOf(l logline.Line, e event) int {
 	h := s.hosts[l.Host]
 	if h == nil {
@@ -172,10 +178,11 @@ func (s *logFilter) segmentOf(l logline.Line, e event) int {
 	return h.number
 }
 
-// hashLetters hashes a text without its digits, including the hexadecimal ones.
+// hashLetters hashes only the letters g to z of a text, in either case. So messages that differ only in decimal or
+// hexadecimal numbers have the same hash.
 func hashLetters(text string) (sum uint32) {
 	for i := range len(text) {
-		if c := text[i] | 0x20; c > 'f' && c <= 'z' {
+		if c := text[i] | 0x20; c > 'f' && c <= 'z' { // the bit 0x20 makes a letter lowercase
 			sum = sum*31 + uint32(c)
 		}
 	}
@@ -196,6 +203,7 @@ func (s *series) add(l keptLine, limit int) int {
 		return grown
 	}
 	*list = append(*list, l)
+	// latest may grow to twice the limit. Then its older half is dropped.
 	if len(s.latest) < 2*limit {
 		return len(l.text) + lineCost
 	}

@@ -12,6 +12,10 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/postmortem/logline"
 )
 
+// This file finds the problems in a log that are not the end of its node. If the node has not ended, the most
+// important one is the answer, and is called the finding. If the node has ended, a lasting problem that began earlier
+// is called the precursor.
+
 // finding is what a log is about if it shows no end of its own node.
 type finding struct {
 	at      logline.Time
@@ -31,6 +35,7 @@ func (b *boot) mainFinding() *finding {
 			atTime(oops.at) + ", and ran on" + priorProblemText(problem) + noEnd
 		return &finding{oops.at, summary, "Reboot the node soon. " + oopsFix(problem), true}
 	}
+	// Search from the end, so that the latest problem wins. A later successful mount makes a failed one irrelevant.
 	remounted := false
 	for i, e := range slices.Backward(b.events) {
 		isMountProblem := e.kind == mountFailed || (e.entry.Kind == catalog.Mount && e.kind == otherProblem)
@@ -79,6 +84,8 @@ func (b *boot) sawDisconnect(recovery int) bool {
 // worstProblem returns the message that best explains the last series of problems before end. It searches
 // back as far as limit, or through the whole boot if limit is 0.
 func (b *boot) worstProblem(end logline.Time, limit time.Duration) *event {
+	// The search goes backward. last is the latest problem, and the series reaches causeWindow back from it. A
+	// problem from which the node has recovered later is skipped.
 	var best, last *event
 	reconnected, resumed := map[string]bool{}, false
 	for i, e := range slices.Backward(b.events) {
@@ -132,6 +139,7 @@ func (e *event) severity() int {
 	return significant
 }
 
+// mountFinding describes the failed mount at index i of the events. noEnd is the last sentence of the summary.
 func (b *boot) mountFinding(i int, noEnd string) *finding {
 	e := b.events[i]
 	f := &finding{e.at, "A mount failed", "Type o2cb_ctl doctor on this node.", true}
@@ -159,6 +167,7 @@ func (b *boot) peerDeathFinding(i int) *finding {
 			recent = append(recent, e)
 		}
 	}
+	// Name all nodes that have died in those minutes, with the time of the first death.
 	at := death.at
 	for _, e := range recent {
 		name := nameOf(e.number, b.events)
@@ -204,7 +213,8 @@ func (b *boot) sawPrefix(death logline.Time) string {
 	return name + " saw "
 }
 
-// problemAfter returns the first problem soon after the death at index i that is not a usual effect of it.
+// problemAfter returns the first problem soon after the death at index i that is not a usual effect of that death, or
+// nil. recent has the events that led up to the death. A network problem counts only if it concerns a live node.
 func (b *boot) problemAfter(i int, recent []event) *event {
 	for j, e := range b.events[i+1:] {
 		if elapsed, known := e.at.Since(b.events[i].at); known && elapsed > causeWindow {
@@ -270,8 +280,9 @@ func isEarlier(e event, elapsed time.Duration) bool {
 // isLater accepts the problems that come more than causeWindow after a finding.
 func isLater(_ event, elapsed time.Duration) bool { return elapsed < -causeWindow }
 
-// findPrecursor returns the first persistent problem, if it came within precursorWindow before an end and
-// before sign, the last warning of the cause. A process that hangs after that warning is only an effect.
+// findPrecursor returns the first persistent problem within precursorWindow before an end, or nil. sign is the last
+// warning of the cause, or nil. The search stops there, because a process that hangs after that warning is only an
+// effect.
 func (b *boot) findPrecursor(end logline.Time, sign *event) *event {
 	for i, e := range b.events {
 		elapsed, known := end.Since(e.at)
@@ -297,6 +308,7 @@ func (v *Verdict) describePrecursor() {
 		atTime(v.precursor.at) + ". " + capitalize(entry.Meaning)
 	switch {
 	case strings.Contains(v.Fix, entry.Fix):
+		// The fix has this advice already.
 	case v.Cause == Silent: // nothing better is known
 		v.Fix = strings.TrimSpace(entry.Fix + " " + v.Fix)
 	default:

@@ -14,6 +14,9 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/postmortem/logline"
 )
 
+// This file builds the timeline of "o2cb_ctl history" from the logs of all nodes. It selects the lines about the
+// cluster, rewords routine ones, merges repeats, and removes text that may contain passwords.
+
 // Happening is something that happened to a cluster, as one of its nodes has logged it.
 type Happening struct {
 	Time  time.Time `json:"time"`
@@ -24,8 +27,8 @@ type Happening struct {
 	last time.Time // the time of the last repeat
 }
 
-// Timeline puts the logs of all nodes into one, the oldest line first. It leaves out what says nothing about
-// nodes, disks, the network, groups, or changes of the cluster.
+// Timeline merges the logs of all nodes into one list, the oldest event first. It keeps only the lines about nodes,
+// disks, the network, groups, and changes of the cluster. A repeated line is counted in its first event.
 func Timeline(logs []NodeLog) []Happening {
 	all := []Happening{}
 	for _, log := range logs {
@@ -97,7 +100,7 @@ func historyText(l logline.Line) string {
 		return fenceService + ": " + e.text
 	}
 	switch l.Program {
-	case "":
+	case "": // the kernel
 		if relevant && e.kind != pstoreHeader && e.kind != kdumpBoot {
 			return Redact(e.text) // the reason for a reset can quote a stop line
 		}
@@ -234,8 +237,8 @@ func Redact(message string) string {
 	return message
 }
 
-// clinitMessage returns what a line with the name clinit says. It is empty for a line that clinit has
-// not written itself: a command inherits the daemon's output if its own log cannot be opened.
+// clinitMessage returns the message of a line that is logged under the name clinit. It returns "" for a line that
+// clinit has not written itself: a command inherits the daemon's output if its own log cannot be opened.
 func clinitMessage(text string) string {
 	if startsWithAny(text, "level=", "time=", "clinit: ", "panic: ", "fatal error: ") {
 		return Redact(logfmtMessage(text))

@@ -23,6 +23,7 @@ func normalizePanic(text string) string {
 	message, _, _ := strings.Cut(rest, `"`)
 	switch message = strings.TrimSpace(message); {
 	case !is:
+		// This is no line of the crash utility.
 	case strings.HasPrefix(message, logline.PanicPrefix):
 		return message
 	case strings.Contains(message, "Trigger a crash"):
@@ -33,6 +34,8 @@ func normalizePanic(text string) string {
 	return text
 }
 
+// readKernel sets the kind and the details of an event from the kernel's message in e.text. The first matching case
+// wins. The case for selfFenced must precede that for kernelPanic, because the kernel can fence itself with a panic.
 func (e *event) readKernel() {
 	t := normalizePanic(e.text)
 	switch {

@@ -11,8 +11,9 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/postmortem/logline"
 )
 
-// This file finds lost boots. A node that ends within half a minute of its start has written nothing to its log. The
-// last end in the log is then the shutdown before that boot, and would pass for the answer.
+// This file finds lost boots, which have left no line in the log. A node that ends within half a minute of its start
+// has not saved its log yet. The last end in the log is then the shutdown before that boot, and would be mistaken for
+// the answer.
 
 // noteUncleanJournal records that journald has found its file still open at the start of the boot.
 func (b *boot) noteUncleanJournal(l logline.Line) {
@@ -34,6 +35,8 @@ func (v *Verdict) isFollowedByLostBoot() bool {
 	return v.nextJournalIsUnclean() && v.boot.closedJournal()
 }
 
+// nextJournalIsUnclean reports whether the verdict is a clean shutdown, and the next boot has nevertheless found its
+// journal not closed.
 func (v *Verdict) nextJournalIsUnclean() bool {
 	if v.Cause != Reboot || v.clusterBusy || v.boot == nil || v.boot.next == nil {
 		return false
@@ -79,8 +82,9 @@ func (v *Verdict) connectionOfLostBoot(logs []NodeLog, number string) (connected
 	return connected, died
 }
 
-// locateLostBoot finds or dates a lost boot by the logs of the other nodes. It returns false if they have not seen the
-// lost boot of this verdict. Their messages are then about the shutdown before it.
+// locateLostBoot uses the logs of the other nodes to find a lost boot after a clean shutdown, or to date a known one.
+// It may replace *v. It returns false if v is about a lost boot that the other nodes have not seen. Their messages
+// are then about the shutdown before it, and must not be used.
 func (v *Verdict) locateLostBoot(logs []NodeLog, number string) bool {
 	connected, died := v.connectionOfLostBoot(logs, number)
 	// A connection alone could be that of the next boot, if the clocks differ.

@@ -12,6 +12,10 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/postmortem/logline"
 )
 
+// A reset loses the last seconds of the journal. This file completes the boots in the journal with the records that
+// survive a reset: pstore, the log in a kernel dump, the reasons that clinit and o2cb-fence save, and the fence
+// records in the heartbeat blocks.
+
 // Machine is what a node has saved about its last boots.
 type Machine struct {
 	Name    string    `json:"name"`
@@ -105,7 +109,11 @@ func endBeforeDump(all []*boot, saved time.Time) time.Time {
 
 // addRecord adds the lines that were saved at the end of a boot to that boot. If the journal lacks the boot,
 // the lines become a new one.
+//
+// end is the time of the record, and from names its source for the evidence. A record is ignored if the log of its
+// boot continues for more than a minute after it.
 func addRecord(all []*boot, end time.Time, lines []logline.Line, from string) []*boot {
+	// b is the last boot that began before the record, or nil. next is the index of the boot after it.
 	next := slices.IndexFunc(all, func(b *boot) bool { return b.first.Clock.After(end) })
 	if next < 0 {
 		next = len(all)
@@ -114,7 +122,7 @@ func addRecord(all []*boot, end time.Time, lines []logline.Line, from string) []
 	if next > 0 {
 		b = all[next-1]
 	}
-	uptime := time.Duration(-1)
+	uptime := time.Duration(-1) // the uptime at the end of the record; negative if unknown
 	for _, l := range lines {
 		uptime = max(uptime, l.At.Uptime)
 	}
@@ -123,6 +131,7 @@ func addRecord(all []*boot, end time.Time, lines []logline.Line, from string) []
 	if b != nil && uptime > 0 {
 		sameBoot = end.Add(-uptime).Before(b.last.Clock)
 	}
+	// quiet is true if b's log has no end, and the record is from the same boot.
 	quiet := b != nil && b.isCutOff() && sameBoot
 	// The kernel of the record has started after the shutdown, so it is another one, however soon it has ended.
 	afterShutdown := b != nil && !b.isCutOff() && uptime > 0 && !sameBoot
@@ -135,6 +144,7 @@ func addRecord(all []*boot, end time.Time, lines []logline.Line, from string) []
 	case b.last.Clock.After(end):
 		end = b.last.Clock
 	}
+	// Add the events near the end, and the notable earlier ones.
 	for _, l := range lines {
 		if l.At.Uptime >= 0 {
 			l.At = logline.ClockTime(end.Add(l.At.Uptime - uptime)) // the journal has no uptime

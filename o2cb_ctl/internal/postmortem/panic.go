@@ -11,6 +11,9 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/postmortem/logline"
 )
 
+// This file explains panics and oopses. An oops is a fault in the kernel's code, which the kernel may survive. The
+// advice depends on what failed before it: a disk, a volume, or only the kernel.
+
 // The messages of two panics that have nothing to do with a disk.
 const (
 	outOfMemory       = "Out of memory"
@@ -57,7 +60,8 @@ func (b *boot) lastOops() (oops *event, function string) {
 	return oops, function
 }
 
-// explainOops explains a log that stops soon after a fault of the kernel.
+// explainOops explains a log that stops soon after a fault of the kernel. It reports false, and leaves v unchanged,
+// if there is no such fault.
 func (b *boot) explainOops(v *Verdict) bool {
 	if latest(b.events, b.last, causeWindow, kernelOops) == nil {
 		return false
@@ -115,7 +119,8 @@ func problemBefore(events []event, at logline.Time) (problem catalog.Kind) {
 	return problem
 }
 
-// problemBeforeOops ignores the errors after a fault, because they can be its effects.
+// problemBeforeOops returns the kind of problem that led to an oops, or "". oops must point into b.events. Errors
+// after it are ignored, because they can be its effects.
 func (b *boot) problemBeforeOops(oops *event) catalog.Kind {
 	i := 0
 	for &b.events[i] != oops {
@@ -129,6 +134,8 @@ func (b *boot) problemBeforeOops(oops *event) catalog.Kind {
 	if slices.ContainsFunc(b.events[:i], learnedOfEviction) {
 		return catalog.Peer
 	}
+	// For catalog.Bug the advice includes a check of the volume. That would not help with a fault in the cluster
+	// stack.
 	if _, function := b.lastOops(); problem == catalog.Bug && isInClusterStack(oops.text, function) {
 		return ""
 	}
@@ -179,6 +186,8 @@ func (v *Verdict) panicMessage() string {
 	return message + priorProblemText(v.priorProblem)
 }
 
+// panicFix returns the advice for a panic. What preceded the panic says more than its message, so that is tested
+// first.
 func (v *Verdict) panicFix() string {
 	switch {
 	case v.bySysrq:

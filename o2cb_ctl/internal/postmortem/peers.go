@@ -14,6 +14,10 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/postmortem/logline"
 )
 
+// A node's own log often lacks its last seconds. This file revises a verdict with what the other nodes, its peers,
+// have observed: its heartbeats on the disk, its connections, and their decisions about it. The kernel's messages
+// name a node by its number, so most functions take that number as a string.
+
 // NodeLog is an excerpt of a node's log, with what the node knows about the others. Its JSON form passes between nodes.
 type NodeLog struct {
 	Node       string      `json:"node"` // whose log this is
@@ -56,6 +60,7 @@ func (v *Verdict) AddPeerLogs(logs []NodeLog, number string) {
 			if after < -causeWindow || after > 2*causeWindow || !s.add(l, v.Node, number) {
 				continue
 			}
+			// Once a lost connection is on record, count this peer among those that the node did not answer.
 			if !(s.idleAt.IsZero() && s.quorumDecidedAt.IsZero()) && !slices.Contains(s.lostBy, log.Node) {
 				s.lostBy = append(s.lostBy, log.Node)
 			}
@@ -103,12 +108,13 @@ func (log NodeLog) lines() []logline.Line {
 	return lines
 }
 
-// linesAboutEnd drops the lines about an earlier end of the node, a stall that it survived, and its next boot.
+// linesAboutEnd returns the lines of a peer's log that can be about the end in v. It drops the lines about an earlier
+// end of the node, about a stall that it survived, and about its next boot.
 func (s *peerEvidence) linesAboutEnd(lines []logline.Line, v *Verdict, number string) (kept []logline.Line) {
-	var rejoined time.Time
+	var rejoined time.Time // when the node's next boot connected to the peer; zero until then
 	for _, l := range lines {
 		e, _ := classify(l)
-		age := v.at.Clock.Sub(l.At.Clock)
+		age := v.at.Clock.Sub(l.At.Clock) // positive for a line before the end
 		joins := e.kind == peerConnected && e.node == v.Node
 		rebooted := l.Program == "o2hbmonitor" && logtext.NodeReset.About(l.Text, v.Node, number)
 		// A paused node also writes again, just before its kernel resets it.
@@ -117,6 +123,7 @@ func (s *peerEvidence) linesAboutEnd(lines []logline.Line, v *Verdict, number st
 			age >= s.maxHeartbeatGap
 		switch {
 		case survived, (joins || rebooted) && age >= 0:
+			// The node was alive at this point, so all earlier lines are about something else.
 			kept = nil
 		case joins && l.At.Clock.After(v.nextBoot(freshHeartbeatAge)):
 			// A node can also connect in the seconds that its own log has lost.
@@ -203,6 +210,7 @@ func (v *Verdict) applyPeerEvidence(s peerEvidence) {
 	case v.Cause == Fence && !s.quorumDecidedAt.IsZero():
 		v.Cause, v.silentPeers = Network, s.lostBy
 	case v.Certain, v.Cause == Oops, v.Cause == External, v.Cause == Watchdog, v.fencedByWatchdog():
+		// The node's own cause stands. The cases below only revise a guess.
 	case paused:
 		v.Cause, v.silence = Paused, s.pause
 	case s.reportedHung:
@@ -228,12 +236,14 @@ func ExplainFromPeers(node, number string, logs []NodeLog) (v Verdict, found boo
 		Evidence: []Evidence{},
 		facts:    facts{at: logline.NoTime, boot: &boot{}, unreachable: true},
 	}
+	// Find the time of the node's latest end in any of the logs.
 	for _, log := range logs {
 		var s peerEvidence
 		s.useTimeouts(log)
 		for _, l := range log.lines() {
 			e, _ := classify(l)
 			s.rejoined = s.rejoined || e.kind == peerConnected && e.node == node
+			// Add the line to a copy of the evidence, and keep the copy only if the line is about the node's end.
 			now := s
 			endsAgain := s.rejoined && (e.kind == peerIdle || e.kind == peerDisconnected)
 			// The messages about one end lie within twice causeWindow, as in AddPeerLogs.
@@ -256,6 +266,8 @@ func ExplainFromPeers(node, number string, logs []NodeLog) (v Verdict, found boo
 			v.at.Clock, found = end, true
 		}
 	}
+	// The record of a fence in the heartbeat block gives a better time, unless the node runs again, or has ended
+	// again since.
 	for _, log := range logs {
 		for _, b := range log.Heartbeats {
 			wasFenced := b.Fenced != nil && strconv.Itoa(b.Number) == number
@@ -342,8 +354,8 @@ func (s *peerEvidence) add(l logline.Line, node, number string) bool {
 
 func (s *peerEvidence) lostConnection() bool { return !s.idleAt.IsZero() || !s.disconnectedAt.IsZero() }
 
-// addMonitorLine records a line of o2hbmonitor, and reports whether it is about the node. That program
-// identifies a node by its name or by its number.
+// addMonitorLine records a line of o2hbmonitor, and reports whether it is about the node. That program identifies a
+// node by its name or by its number. If the line ends with a time, that is the node's last heartbeat.
 func (s *peerEvidence) addMonitorLine(l logline.Line, node, number string) bool {
 	switch {
 	case logtext.NodeLeft.About(l.Text, node, number):
@@ -397,7 +409,8 @@ func (v *Verdict) LocateEnd(logs []NodeLog, number string) {
 	}
 }
 
-// lastSignOfLife returns the last heartbeat or packet of a node that then fell silent within a period.
+// lastSignOfLife returns the time of the last heartbeat or packet of a node that fell silent between from and until.
+// It returns zero if this log shows none.
 func (log NodeLog) lastSignOfLife(node, number string, from, until time.Time) time.Time {
 	var heartbeat, alive, lastIdle time.Time
 	for _, l := range log.lines() {
@@ -408,11 +421,13 @@ func (log NodeLog) lastSignOfLife(node, number string, from, until time.Time) ti
 		reconnected := e.kind == peerConnected && e.node == node
 		switch about := s.add(l, node, number); {
 		case l.At.Clock.Before(from):
+			// The line is older than the period.
 		case l.At.Clock.Before(until) && (resumed || reconnected):
 			heartbeat = time.Time{}
 			alive = time.Time{}
 			lastIdle = time.Time{} // it has survived that
 		case !about:
+			// The line is not about the node's end.
 		case s.lastHeartbeat.After(from) && s.lastHeartbeat.Before(until):
 			heartbeat = s.lastHeartbeat
 		case s.lastAlive.After(from) && s.lastAlive.Before(until) && l.At.Clock.Before(until.Add(s.idleTimeout)):

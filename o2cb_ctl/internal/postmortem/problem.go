@@ -47,6 +47,7 @@ func (e *event) readProblem(function, whole string) {
 		"File system is now read-only due to the potential of on-disk corruption"):
 		e.kind = volumeDamaged
 	case isLockFileInUse(function, t):
+		// It is harmless, and must not reach the later cases.
 	case containsAny(t, "dev fd0", "dev sr0"): // an empty drive
 	case containsAny(t, "I/O error, dev ", "I/O error on dev", "critical medium error",
 		"critical target error", "rejecting I/O to ", "multipath: Failing path ",
@@ -84,6 +85,7 @@ func isLockFileInUse(function, message string) bool {
 		function == "dlmfs_evict_inode" && message == "status = -16"
 }
 
+// readSymptom marks the event as a problem if it is one of the symptoms, or any other warning of the kernel.
 func (e *event) readSymptom() {
 	for _, s := range symptoms {
 		if containsAny(e.text, s.phrases...) {

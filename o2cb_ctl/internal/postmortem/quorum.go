@@ -10,6 +10,10 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/postmortem/logline"
 )
 
+// When the network splits, each node's kernel decides whether its side has the quorum, and resets the node if not.
+// This file explains such a reset. A peer is idle, or silent, if nothing has arrived from it within the idle timeout.
+// A split is healed if the peer has answered again.
+
 // explainQuorumLoss explains why this node was in the minority. If the other nodes were idle before, it had
 // lost the network. If they closed their connections, they had declared it dead because it wrote no heartbeat.
 // That can precede its own heartbeat timeout: the kernel does not watch a disk that hangs in the first seconds
@@ -40,6 +44,7 @@ const defaultQuorumDelay = 66 * time.Second
 // findSilentPeers sets which nodes had stopped answering by the time at, and for how long.
 func (b *boot) findSilentPeers(v *Verdict, at logline.Time, before []event) {
 	v.silentPeers, v.silence = nil, 0
+	// If the events name no silent node, fall back on the one that the kernel's reason names.
 	if _, number, found := strings.Cut(v.reason, "lowest active node "); found {
 		defer func() {
 			if len(v.silentPeers) == 0 {
@@ -113,6 +118,7 @@ func (b *boot) keepsQuorum(silent []string) bool {
 			delete(connections, e.node)
 		}
 	}
+	// A node opens the connections to nodes with lower numbers, and accepts those from higher ones.
 	lostLowerNode := false
 	for _, name := range silent {
 		connection, logged := connections[name]
@@ -121,6 +127,7 @@ func (b *boot) keepsQuorum(silent []string) bool {
 		}
 		lostLowerNode = lostLowerNode || !connection.accepted
 	}
+	// This node counts itself. It stays with a majority, or with exactly half if that half has the lowest number.
 	reached := 1 + len(connections) - len(silent)
 	return reached > len(silent) || (reached == len(silent) && !lostLowerNode)
 }

@@ -11,6 +11,10 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/postmortem/logline"
 )
 
+// This file explains resets by watchdog fencing. With it, the service o2cb-fence resets its own node when that has
+// lost both its disks and the network. If the service itself hangs, the kernel's software watchdog (softdog) resets
+// the node.
+
 const (
 	checkService  = "Check whether the machine was paused or overloaded, and whether o2cb-fence was killed: journalctl -b -1 -t o2cb-fence."
 	raiseWatchdog = " To survive a longer outage or pause, raise O2CB_WATCHDOG_FENCING on all nodes."
@@ -40,7 +44,8 @@ func (b *boot) activeWatchdog() *event {
 // it has removed the node's key from all disks.
 func (v *Verdict) fencedByWatchdog() bool { return v.Fenced != nil && v.Fenced.Cause == byWatchdog }
 
-// restartedPeers returns the other nodes if the logs of all of them stop at end, and continue with a boot.
+// restartedPeers returns the names of the other nodes if all of them were reset too: their logs stop by the time end,
+// and continue with a boot. Otherwise it returns nil.
 func restartedPeers(logs []NodeLog, end time.Time) (nodes []string) {
 	const bootTime = 10 * time.Minute
 	for _, log := range logs {

@@ -10,6 +10,9 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/machine"
 )
 
+// On some machines an AppArmor profile forbids lsblk to use the network. If lsblk needs a cluster lock there, the
+// kernel's request is denied, and the node can crash. This file adds the missing rule to that profile.
+
 // confiningLsblk returns the nodes that lsblk can crash because of its AppArmor profile.
 func confiningLsblk(nodes []*node) []*node {
 	return slices.DeleteFunc(slices.Clone(nodes), func(n *node) bool { return n.facts.Lsblk == nil })
@@ -26,9 +29,10 @@ func addLsblkSteps(steps []Step, nodes []*node) []Step {
 	return steps
 }
 
-// allowLsblk adds the rule where it can, and warns of the other nodes. It must run before the first mount.
+// allowLsblk adds the rule on each node whose profile can be repaired. For the other nodes, and for those where the
+// repair fails, it leaves a warning. It must run before the first mount.
 func (s *session) allowLsblk(ctx context.Context, nodes []*node) error {
-	failures := make([]string, len(nodes))
+	failures := make([]string, len(nodes)) // by node: why the rule was not added, or ""
 	err := each(nodes, func(n *node) (err error) {
 		if n.facts.Lsblk.Repairable() {
 			failures[slices.Index(nodes, n)], err = call(ctx, n, machine.StepAllowLsblk, *n.facts.Lsblk)

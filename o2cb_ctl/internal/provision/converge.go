@@ -22,6 +22,10 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/machine"
 )
 
+// This file implements "o2cb_ctl converge", which brings a cluster to a desired state for a tool such as Ansible. The
+// tool runs the command on all nodes, again and again, and each run is a round (relay.go). A node that the tool does
+// not run it on is absent. While a node is absent, converge checks the others but changes nothing.
+
 // Outcome is the result of converge for the whole cluster. It contains no passwords.
 type Outcome struct {
 	Problems  []Problem `json:"problems"`  // what is in the way
@@ -57,10 +61,10 @@ func Converge(ctx context.Context, std cli.Streams) error {
 // convergence is the state of converge.
 type convergence struct {
 	session
-	nodes []*node // that take part
-	files machine.Files
+	nodes []*node       // the nodes that take part; the absent ones are in r.absent
+	files machine.Files // the desired table and fence files
 
-	inherited map[*node]inheritance // settings that are newer than the facts
+	inherited map[*node]inheritance // the settings that this run has written since the facts were collected
 }
 
 // nextRound continues the work until it needs another node. serve does a step on this one.
@@ -85,10 +89,12 @@ func nextRound(ctx context.Context, in Input, serve func(context.Context, string
 	}
 	r.serve = serve
 	c.connect = r.connect
+	// All nodes must use the same random text, so they take the seed of the first node.
 	c.r.token = r.rounds[c.nodes[0].name].Seed
 	c.ownTable, c.ownPower = c.files.Clinit.Table, len(c.files.Power.Files) > 0
 	c.outcome = &Outcome{Problems: []Problem{}, Steps: []Step{}, Diffs: []string{}}
 	err = c.converge(ctx)
+	// A round without an outcome tells the caller to run another round.
 	if r.waiting || r.fault != nil {
 		return r.own, r.fault
 	}
@@ -112,6 +118,7 @@ func (c *convergence) converge(ctx context.Context) error {
 		}
 		c.outcome.Diffs = c.differences(string(m.file.Bytes()))
 	}
+	// The additions have changed the nodes, so collect their facts again.
 	if len(added) > 0 && !c.DryRun {
 		if _, _, err = c.examine(ctx); err != nil {
 			return err
@@ -121,7 +128,8 @@ func (c *convergence) converge(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// grow has dealt with the profiles already. And a play for some of the nodes, which may change nothing, must still pass.
+	// Leave the AppArmor profiles of lsblk out of the plan in two cases. After an addition, grow has handled them.
+	// With absent nodes any step is refused, and a run on only some of the nodes must still pass.
 	if len(added) > 0 || len(c.r.absent) > 0 {
 		p.lsblk = nil
 	}
@@ -155,7 +163,8 @@ func (c *convergence) converge(ctx context.Context) error {
 	return c.setFiles(ctx)
 }
 
-// refuseWithAbsent refuses any change: an absent node may use the disk, and would keep the old configuration.
+// refuseWithAbsent reports a problem if there are steps to take, because an absent node may use the disk, and would
+// keep the old configuration. Without steps, it only notes that the absent nodes were not checked.
 func (c *convergence) refuseWithAbsent(steps []Step) error {
 	if len(steps) == 0 {
 		c.remaining = append(c.remaining, Task{namesOf(c.r.absent), "This node took no part, so it was not checked.",
@@ -231,29 +240,34 @@ func (c *convergence) configured(n *node) (*conf.File, *cluster.Cluster) {
 	return file, file.Cluster(c.r.cluster)
 }
 
-// reference returns the node whose file says who the members are, or nil for a new cluster. A removed node keeps its
-// old file, so running nodes come first. After an interrupted addition, the longest file is the newest.
+// reference returns the node whose cluster.conf defines the members, or nil for a new cluster. A removed node keeps
+// its old file, so nodes that run the cluster come first, and then those that start it at boot. Among equals, the
+// file with the most nodes wins: after an interrupted addition, it is the newest.
 func (c *convergence) reference() (best *node) {
-	var most []int
+	var bestRank []int
 	for _, n := range c.nodes {
 		_, own := c.configured(n)
 		if own == nil {
 			continue
 		}
+		// Ranks are compared element by element: the node's state, then the number of nodes in its file.
 		rank := []int{0, len(own.Nodes)}
 		if slices.Contains(n.facts.Online, c.r.cluster) {
 			rank[0] = 2
 		} else if n.facts.Boots == c.r.cluster {
 			rank[0] = 1
 		}
-		if slices.Compare(rank, most) > 0 {
-			best, most = n, rank
+		if slices.Compare(rank, bestRank) > 0 {
+			best, bestRank = n, rank
 		}
 	}
 	return best
 }
 
 // divide gives the nodes of an existing cluster their numbers, and separates the members from the nodes to add.
+//
+// It also reorders c.nodes, and adds to found where the desired nodes contradict the existing cluster. For a new
+// cluster, m.own is nil. added is nil while a member is offline.
 func (c *convergence) divide(found *problems) (m *members, added []*node) {
 	m = &members{own: c.reference()}
 	if m.own == nil {
@@ -263,7 +277,7 @@ func (c *convergence) divide(found *problems) (m *members, added []*node) {
 	m.file, existing = c.configured(m.own)
 	all := slices.Concat(c.nodes, c.r.absent)
 	for _, n := range all {
-		n.number = -1
+		n.number = -1 // not in the existing cluster, unless the loop below finds it there
 	}
 	isUnknown := func(n *node) bool {
 		return !slices.ContainsFunc(existing.Nodes, func(member cluster.Node) bool {
@@ -292,8 +306,9 @@ func (c *convergence) divide(found *problems) (m *members, added []*node) {
 	for _, n := range c.r.absent {
 		n.facts.Online = []string{c.r.cluster} // so its heartbeats are expected
 	}
+	// Sort the nodes into running members, offline members, and nodes to add.
 	var offline []*node
-	unlisted := false
+	unlisted := false // whether some node is not in cluster.conf yet
 	for _, n := range c.nodes {
 		_, own := c.configured(n)
 		online := slices.Contains(n.facts.Online, c.r.cluster)
@@ -328,7 +343,7 @@ func (c *convergence) divide(found *problems) (m *members, added []*node) {
 	return m, nil
 }
 
-// checkFiles finds what keeps the nodes from using the table and the fence files.
+// checkFiles adds a problem for each error in the desired table or fence files.
 func (c *convergence) checkFiles(found *problems) {
 	for _, n := range c.nodes {
 		if text := n.files.PowerError; text != "" {
@@ -337,6 +352,7 @@ func (c *convergence) checkFiles(found *problems) {
 		for _, note := range n.files.Notes {
 			switch {
 			case !note.Blocks:
+				// It is only a warning. setFiles reports it if the node gets the table.
 			case strings.HasPrefix(note.Program, c.r.mount+"/"), note.Guest && n.facts.Mount.Device == "":
 				// SetTable checks these after the mount.
 			case c.DryRun: // the caller has not installed its programs
@@ -348,7 +364,8 @@ func (c *convergence) checkFiles(found *problems) {
 	}
 }
 
-// fileSteps returns the nodes that lack the fence files or the table, and describes that.
+// fileSteps returns the nodes that need new fence files or settings (power), the nodes that need the table or a start
+// of clinit (table), and the lines of the plan for both.
 func (c *convergence) fileSteps() (power, table []*node, steps []Step) {
 	for _, n := range c.nodes {
 		if len(n.files.Power) > 0 {
@@ -371,6 +388,8 @@ func (c *convergence) fileSteps() (power, table []*node, steps []Step) {
 	return power, table, steps
 }
 
+// fenceAfter returns the value of O2CB_FENCE_AFTER to write together with the fence files of n. That is the value
+// which n has just inherited, or else the desired value, or else the node's present one.
 func (c *convergence) fenceAfter(n *node) string {
 	for _, s := range c.inherited[n].changes {
 		if s.Variable == settings.FenceAfter {

@@ -23,6 +23,9 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/machine"
 )
 
+// This file defines the JSON input of "o2cb_ctl converge", and checks it. The input can contain the passwords of
+// fence devices.
+
 // Input is what converge reads.
 type Input struct {
 	Node     string  `json:"node"`               // the name of this node
@@ -57,6 +60,7 @@ type DesiredNode struct {
 
 // read checks the desired cluster. It returns the nodes that take part, and puts the others into the request.
 func (d Desired) read(r *request) (present []*node, err error) {
+	// converge cannot ask for a confirmation. So it may format the disk, but only if the disk is empty.
 	*r = request{disk: d.Disk, erase: d.Disk, onlyEmpty: true, mount: d.Mount,
 		slots: d.Slots, fencing: d.StorageFencing, meetingTime: relayMeetingTime,
 		toolsLater: d.DryRun, inventory: true}
@@ -190,7 +194,8 @@ func readInput(in io.Reader) (input Input, err error) {
 	return input, nil
 }
 
-// decodeStrictly refuses unknown keys, repeated keys and surplus text. It returns how many bytes it had read at an error.
+// decodeStrictly decodes text into input. It refuses unknown keys, repeated keys, and text after the document. With
+// an error, offset is the position of the fault in bytes.
 func decodeStrictly(text string, input *Input) (offset int64, err error) {
 	if syntax, found := errors.AsType[*json.SyntaxError](json.Unmarshal([]byte(text), new(json.RawMessage))); found {
 		return syntax.Offset, syntax
@@ -211,7 +216,8 @@ func decodeStrictly(text string, input *Input) (offset int64, err error) {
 	return keys[unknown], err
 }
 
-// findKeys reads one value of valid JSON, and notes where each key first appears. It fails at a key that its object repeats.
+// findKeys reads one value of valid JSON, and records in first the offset at which each key first appears. It fails
+// if an object has a key twice. parent is the key that holds the value, or "" for the whole document.
 func findKeys(d *json.Decoder, parent string, first map[string]int64) error {
 	start, _ := d.Token()
 	if start != json.Delim('{') && start != json.Delim('[') {

@@ -12,7 +12,11 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/machine"
 )
 
-// lookAtMounts chooses the lines of fstab for a new machine, and finds out whether it can mount them.
+// This file copies the mounts of a member to a node that is being added. Before the new node may mount a volume, it
+// must show that it has the shared disk itself, and not a copy.
+
+// lookAtMounts stores in n.mounts the lines of fstab that the new machine gets. If the machine cannot mount a volume,
+// that is a problem for a line that is mounted at boot. Any other line is skipped, with a task.
 func (s *session) lookAtMounts(ctx context.Context, m *members, n *newcomer, found *problems) error {
 	shared, err := call(ctx, m.own, machine.StepDescribe, s.r.cluster)
 	if err != nil {
@@ -66,6 +70,8 @@ type foundDisk struct {
 	reported bool // its problem is in the list already
 }
 
+// findVolume looks on a node for the disk with a volume. If the search fails, the reason is in the result's Error
+// field, and is not returned as an error.
 func findVolume(ctx context.Context, n *node, uuid string) (foundDisk, error) {
 	path, err := call(ctx, n, machine.StepFind, uuid)
 	if err != nil {
@@ -79,7 +85,7 @@ func findVolume(ctx context.Context, n *node, uuid string) (foundDisk, error) {
 func (s *session) checkShared(m *members, n *newcomer, mount machine.SharedMount, d foundDisk) (at *node, what, fix string) {
 	lockedOut, remedy := n.lockedOut(d.path, d.Reservation)
 	switch target := mount.Line.Target; {
-	case mount.Slots <= len(m.all):
+	case mount.Slots <= len(m.all): // each member needs a slot, and so does the new node
 		return m.own, fmt.Sprintf("the volume on %s has only %s", target, cli.Plural(mount.Slots, "slot")),
 			fmt.Sprintf("unmount it on all nodes, then type: tunefs.ocfs2 -N %d %s", max(8, len(m.all)+1), mount.Disk)
 	case d.Error != "":
@@ -90,7 +96,8 @@ func (s *session) checkShared(m *members, n *newcomer, mount machine.SharedMount
 			"start the device that is built on it"
 	case mount.Reserved && lockedOut != "":
 		return n.node, lockedOut, remedy
-	case d.Volume.Global: // it has no heartbeats to compare
+	case d.Volume.Global:
+		// With a global heartbeat, the volume itself has no heartbeats for the next cases to check.
 	case len(unknownWriters(d.Volume, s.r.cluster, append(slices.Clone(m.all), n.node))) > 0:
 		return n.node, fmt.Sprintf("an unknown node writes heartbeats to the volume on %s", target),
 			"find that machine and switch it off: o2cb_ctl status"
@@ -101,7 +108,8 @@ func (s *session) checkShared(m *members, n *newcomer, mount machine.SharedMount
 	return nil, "", ""
 }
 
-// chooseMount compares a member's line with what the new machine has at that mount point.
+// chooseMount returns how the new machine mounts a member's line of fstab. If the machine has a line for that mount
+// point already, it keeps its own options. Conflicts are added to found.
 func (s *session) chooseMount(m *members, n *newcomer, mount machine.SharedMount, disk string, found *problems) machine.Mounting {
 	line := mount.Line
 	n.checkMountPoint(request{cluster: s.r.cluster, disk: disk, mount: line.Target, bind: line.IsBind()}, "", found)
@@ -111,6 +119,7 @@ func (s *session) chooseMount(m *members, n *newcomer, mount machine.SharedMount
 			line.Target, line.Options, disk, mount.Disk),
 			"add the line to its /etc/fstab yourself, with the names that it uses")
 	case there == nil:
+		// The machine has no line yet, so it gets the member's line.
 	case there.IsBind() && line.IsBind() && strings.TrimRight(there.Source, "/") != line.Source:
 		found.add(n.name, fmt.Sprintf("/etc/fstab mounts %s on %s, and on %s it mounts %s",
 			there.Source, line.Target, m.own.name, line.Source), "remove that line")

@@ -43,6 +43,7 @@ type InitOptions struct {
 	Local    bool   // the cluster has only this machine
 }
 
+// run completes the operands of init from cluster.conf or by prompting, checks them, and initializes the cluster.
 func (s *session) run(ctx context.Context, args []string) error {
 	own, err := os.Hostname()
 	if err != nil {
@@ -78,7 +79,8 @@ func (s *session) run(ctx context.Context, args []string) error {
 	return s.withShell(func() error { return s.initialize(ctx, nodes) })
 }
 
-// completeOperands returns the cluster of a cluster.conf and its nodes, unless args name another cluster.
+// completeOperands returns the operands CLUSTER NODE=ADDRESS… for the cluster in the cluster.conf at path. It returns
+// args unchanged unless the file has exactly one cluster, or if args name another cluster.
 func completeOperands(path string, args []string) ([]string, error) {
 	text, _ := os.ReadFile(path) // without it, the caller asks for the operands
 	file, findings := conf.Parse(path, text)
@@ -127,7 +129,8 @@ func (s *session) perform(ctx context.Context, p plan, nodes []*node) error {
 	})
 }
 
-// look returns what is in the way on the nodes.
+// look logs in on the nodes, collects their facts, and returns the problems that prevent init. It tests the network
+// between the nodes only if there is no other problem.
 func (s *session) look(ctx context.Context, nodes []*node) (problems, error) {
 	found, err := s.login(ctx, nodes)
 	if err != nil || len(found) > 0 {

@@ -32,7 +32,8 @@ func (p plan) run(ctx context.Context, s *session, nodes []*node) error {
 	return p.provideVolume(ctx, s, nodes)
 }
 
-// checkDisk makes sure that the nodes share the disk, if the plan erases it.
+// checkDisk removes stale keys from the disk. If the plan erases the disk, it also proves that all nodes see the same
+// one.
 func (p plan) checkDisk(ctx context.Context, s *session, nodes []*node) error {
 	// Old keys are removed first, because compareDisks writes to the disk.
 	if p.fencing.clear {
@@ -64,7 +65,8 @@ func (p plan) setFencing(ctx context.Context, r request) error {
 // startCluster starts the cluster on the nodes that are not in it yet.
 func (p plan) startCluster(ctx context.Context, s *session, nodes []*node) error {
 	membership := machine.Membership{Cluster: s.r.cluster, Config: p.config, Settings: p.settings}
-	// The witness comes first, because a later call does not offer it to an existing cluster.
+	// Start clinit's witness, which watches the gateway, before the cluster. After an interruption, the next call
+	// would find an existing cluster, and would not offer the witness again.
 	if p.gateway.IsValid() {
 		if err := do(ctx, nodes, machine.StepStartWitness, membership); err != nil {
 			return err

@@ -16,36 +16,36 @@ import (
 // This file proves what facts alone cannot show: that the nodes reach each other, and that they share one disk.
 // Nodes with separate disks of the same size would otherwise each get a volume of their own.
 
-// meet has the nodes that are not in a cluster reach each other on the cluster's port: the kernel's
-// node manager uses it once the cluster is online.
+// meet makes the nodes that are in no cluster connect to each other on the cluster's port, and adds a problem for
+// each one that does not answer. Nodes that are online take no part, because their kernel has that port.
 func meet(ctx context.Context, r request, nodes []*node, found *problems) error {
-	var free []*node
+	var offline []*node
 	for _, n := range nodes {
 		if len(n.facts.Online) == 0 {
-			free = append(free, n)
+			offline = append(offline, n)
 		}
 	}
-	if len(free) < 2 {
+	if len(offline) < 2 {
 		return nil
 	}
-	failed := make([]map[string]string, len(free))
-	err := each(free, func(n *node) error {
+	failed := make([]map[string]string, len(offline)) // for each of these nodes: why it has not reached the others, by name
+	err := each(offline, func(n *node) error {
 		others := map[string]netip.Addr{}
-		for _, other := range free {
+		for _, other := range offline {
 			if other != n {
 				others[other.name] = other.address
 			}
 		}
 		var err error
-		failed[slices.Index(free, n)], err = call(ctx, n, machine.StepMeet, machine.Meeting{
+		failed[slices.Index(offline, n)], err = call(ctx, n, machine.StepMeet, machine.Meeting{
 			Own:    n.name,
 			Others: others,
 			Limit:  r.meetingTime,
 		})
 		return err
 	})
-	for i, n := range free {
-		for _, other := range free {
+	for i, n := range offline {
+		for _, other := range offline {
 			if failed[i][other.name] != "" {
 				found.add(other.name, fmt.Sprintf("does not answer %s on %s:%s", n.name, other.address, machine.Port),
 					"open TCP port 7777 in its firewall for the other nodes")
@@ -70,12 +70,12 @@ func compareDisks(ctx context.Context, r request, nodes []*node) (err error) {
 		return err
 	}
 	defer func() {
-		// Also after Ctrl-C.
-		back := do(context.WithoutCancel(ctx), []*node{first}, machine.StepRestore, machine.Marked{
+		// Restore the original block, even after Ctrl-C.
+		restoreErr := do(context.WithoutCancel(ctx), []*node{first}, machine.StepRestore, machine.Marked{
 			Disk:   r.disk,
 			Before: before,
 		})
-		err = errors.Join(err, back)
+		err = errors.Join(err, restoreErr)
 	}()
 	return each(nodes[1:], func(n *node) error {
 		seen, err := call(ctx, n, machine.StepRead, r.disk)
@@ -87,32 +87,33 @@ func compareDisks(ctx context.Context, r request, nodes []*node) (err error) {
 	})
 }
 
-// compareVolumes finds out whether the nodes share one disk, when it has a volume that must not get a mark. One node writes
-// heartbeats, and the others have to see them. done stops that heartbeat, unless a mount has taken it over.
+// compareVolumes proves that the nodes share one disk, when that disk has a volume which compareDisks must not
+// overwrite. One node writes heartbeats, and the others have to see them. If no node has mounted the volume, it
+// starts a heartbeat for this purpose. done stops that heartbeat, unless a mount has taken it over.
 func compareVolumes(ctx context.Context, r request, nodes []*node) (done func(), err error) {
 	done = func() {}
-	witness := nodes[0]
+	writer := nodes[0]
 	if i := slices.IndexFunc(nodes, func(n *node) bool { return n.facts.Mount.Device != "" }); i >= 0 {
-		witness = nodes[i]
+		writer = nodes[i]
 	} else {
-		if err := do(ctx, []*node{witness}, machine.StepBeat, machine.Beating{Cluster: r.cluster, Disk: r.disk}); err != nil {
+		if err := do(ctx, []*node{writer}, machine.StepBeat, machine.Beating{Cluster: r.cluster, Disk: r.disk}); err != nil {
 			return done, err
 		}
 		done = func() {
-			_ = do(context.WithoutCancel(ctx), []*node{witness}, machine.StepBeat, machine.Beating{
+			_ = do(context.WithoutCancel(ctx), []*node{writer}, machine.StepBeat, machine.Beating{
 				Disk: r.disk,
 				Stop: true,
 			})
 		}
 	}
 	err = each(nodes, func(n *node) error {
-		if n == witness {
+		if n == writer {
 			return nil
 		}
-		seen, err := call(ctx, n, machine.StepSee, machine.Sight{Disk: r.disk, Number: witness.number})
+		seen, err := call(ctx, n, machine.StepSee, machine.Sight{Disk: r.disk, Number: writer.number})
 		if err == nil && !seen {
 			err = fmt.Errorf("%s on %s is another disk than on %s: it does not show the heartbeat of %s; nothing was mounted there",
-				r.disk, n.name, witness.name, witness.name)
+				r.disk, n.name, writer.name, writer.name)
 		}
 		return err
 	})

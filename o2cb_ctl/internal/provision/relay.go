@@ -13,6 +13,9 @@ import (
 	"sync"
 )
 
+// Under Converge, the nodes cannot call each other. A tool such as Ansible runs the command on all nodes, collects
+// what each one prints, and passes all of that to the next run. One such run on all nodes is a round.
+
 // Round is what converge prints on one node. The caller passes it to all nodes in the next round.
 type Round struct {
 	Node    string   `json:"node"`
@@ -37,19 +40,21 @@ var errWaiting = errors.New("waiting for another node")
 // done in an earlier round is answered from the record. A node does a new step itself if it is its own, and otherwise
 // ends the round. So the operation must be deterministic, and each step is done exactly once.
 type relay struct {
-	own   *Round
+	own *Round // the result that this node prints
+	// serve does a step on this node.
 	serve func(ctx context.Context, step string, question []byte) ([]byte, error)
 
 	// lock guards the fields below while steps run in parallel. Between such steps, one goroutine owns them.
 	lock       sync.Mutex
 	rounds     map[string]*Round // by node
 	used       map[string]int    // how many answers of each node were replayed
-	inParallel bool
-	waiting    bool  // an answer is missing; only steps that run in parallel with it may still begin
-	fault      error // the record does not fit the operation
+	inParallel bool              // the present steps are independent of each other; see parallel
+	waiting    bool              // an answer is missing; only steps that run in parallel with it may still begin
+	fault      error             // the record does not fit the operation
 }
 
-// newRelay begins the next round of a node. request is the encoded desired state.
+// newRelay begins the next round of the node called own. last has the results of the previous round, and is empty in
+// the first one. request is the encoded desired state.
 func newRelay(own string, nodes []string, last []Round, request []byte) (*relay, error) {
 	r := &relay{rounds: map[string]*Round{}, used: map[string]int{}}
 	for _, round := range last {
@@ -71,6 +76,7 @@ func newRelay(own string, nodes []string, last []Round, request []byte) (*relay,
 		if r.rounds[name] == nil {
 			r.rounds[name] = &Round{}
 		}
+		// Each result must be from this node's last round, or from the next one if that node was faster.
 		if n := r.rounds[name].Number; n < r.own.Number || n > r.own.Number+1 {
 			return nil, fmt.Errorf("previous lacks the result of %s from round %d: start again without previous results",
 				name, r.own.Number)
@@ -84,7 +90,8 @@ func checksum(salt string, text []byte) string {
 	return fmt.Sprintf("%x", sha256.Sum256(append([]byte(salt), text...)))
 }
 
-// connect is the session's connect.
+// connect takes the place of a login. It sets n.ask to a function that replays a recorded answer, or does the step
+// and records its answer.
 func (r *relay) connect(_ context.Context, n *node) error {
 	n.relay = r
 	n.ask = func(ctx context.Context, step string, question []byte) ([]byte, error) {
@@ -107,7 +114,9 @@ func (r *relay) connect(_ context.Context, n *node) error {
 	return nil
 }
 
-// replay returns the next recorded answer of a node. due is true if this node has to do the step now.
+// replay returns the next recorded answer of the named node. id identifies the step and its argument, and must match
+// the record. due is true if the step is new and belongs to this node, which has to do it now. If another node's
+// answer is missing, the error is errWaiting.
 func (r *relay) replay(name, id string) (reply []byte, due bool, err error) {
 	r.lock.Lock()
 	defer r.lock.Unlock()

@@ -15,6 +15,9 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/machine"
 )
 
+// This file prints the problems, the plan and the result of an operation. There are three kinds of output: text,
+// JSON, and none. Under Converge, nothing is printed here, and session.outcome collects the results.
+
 // Report is what init, node add and node remove print with --json.
 type Report struct {
 	Cluster   string    `json:"cluster"`
@@ -31,12 +34,14 @@ type Task struct {
 	Commands []string `json:"commands"` // to type there
 }
 
-// leave adds a task to the report.
+// leave adds a task for the administrator to the report. commands are what to type on n.
 func (s *session) leave(n *node, what string, commands ...string) {
 	s.remaining = append(s.remaining, Task{[]string{n.name}, what, append([]string{}, commands...)})
 }
 
-// change shows the steps, asks, and takes them.
+// change shows the steps, asks for confirmation, calls do to take them, and prints the report. A dry run stops after
+// the steps are shown. erases is true if the steps erase a disk. done is the last line of the output, or "" to print
+// s.result.
 func (s *session) change(ctx context.Context, steps []Step, erases bool, done string, do func() error) error {
 	report := Report{Cluster: s.r.cluster, Problems: []Problem{}, Steps: steps}
 	s.show(steps)
@@ -52,13 +57,14 @@ func (s *session) change(ctx context.Context, steps []Step, erases bool, done st
 		}
 	}
 	if err := do(); err != nil {
-		return again(err)
+		return withRetryAdvice(err)
 	}
 	report.Done = true
 	return s.report(report, done)
 }
 
-// refuse prints what is in the way, if there is anything.
+// refuse prints the problems, and returns an error that ends the operation. It returns err unchanged if that is set,
+// or if there are no problems.
 func (s *session) refuse(found problems, err error) error {
 	if err != nil || len(found) == 0 {
 		return err
@@ -86,8 +92,8 @@ func (s *session) refuse(found problems, err error) error {
 	return cli.ExitStatus(1)
 }
 
-// again says how to complete what was begun.
-func again(err error) error {
+// withRetryAdvice adds to the error of a step that the same command completes the work.
+func withRetryAdvice(err error) error {
 	if errors.Is(err, ErrGroupFailed) {
 		return err // it has its own advice
 	}
@@ -108,7 +114,7 @@ func (s *session) show(steps []Step) {
 	}
 }
 
-// say prints what is not for programs.
+// say prints text for the user. It prints nothing if the output is JSON.
 func (s *session) say(format string, args ...any) {
 	if !s.JSON {
 		cli.Printf(s.Std.Out, format, args...)

@@ -21,13 +21,13 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/machine"
 )
 
-// request is the command line.
+// request is what the user has asked for, on the command line or in the input of Converge.
 type request struct {
 	cluster  string
 	disk     string
 	mount    string
 	erase    string // the disk that may be erased without a question
-	bind     bool   // mount is to show a folder of the volume
+	bind     bool   // mount is a bind mount of a folder of the volume
 	slots    int    // 0: chosen by the size of the disk
 	fencing  *bool  // --storage-fencing; nil if it was not given
 	watchdog *int   // the seconds of --watchdog-fencing, or 0 for false; nil if it was not given
@@ -39,7 +39,7 @@ type request struct {
 	growing     bool          // some of the nodes are about to be added
 	absent      []*node       // members that take no part
 	token       string        // replaces random texts, because all nodes must ask the same questions
-	meetingTime time.Duration // zero means the default
+	meetingTime time.Duration // how long the nodes try to reach each other; zero means the default
 
 	powerSettings []string // the variables that converge sets together with the fence files
 }
@@ -49,10 +49,11 @@ type node struct {
 	name    string
 	address netip.Addr // as the command line has it, or as the others know it
 	number  int
-	ask     func(ctx context.Context, step string, question []byte) (reply []byte, err error) // after the login
-	facts   machine.Facts
-	relay   *relay             // nil over ssh
-	files   machine.Comparison // only in [Converge]
+	// ask runs a step on the node. It is nil until session.connect has been called.
+	ask   func(ctx context.Context, step string, question []byte) (reply []byte, err error) // both texts are JSON
+	facts machine.Facts
+	relay *relay             // nil over ssh
+	files machine.Comparison // only in [Converge]
 }
 
 // unique returns a text that no earlier call has used.
@@ -103,12 +104,12 @@ func readNode(word string) (*node, error) {
 	return n, nil
 }
 
-// find returns the index of a node, -1 without one of that name.
+// find returns the index of the node with a name, or -1. It ignores case.
 func find(nodes []*node, name string) int {
 	return slices.IndexFunc(nodes, func(n *node) bool { return strings.EqualFold(n.name, name) })
 }
 
-// refused returns the first rule that a name breaks.
+// refused returns a usage error for the first violation that is an error, or nil. kind is "cluster" or "node".
 func refused(kind, name string, violations []cluster.Violation) error {
 	for _, v := range violations {
 		if v.Severity == cluster.SeverityError {

@@ -10,7 +10,8 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/machine"
 )
 
-// labeling gives a volume that a node has mounted already its SELinux label. A new mount gets it from machine.StepMount.
+// labeling is the task of giving an SELinux label to a volume that a node has mounted already. A new mount gets its
+// label from machine.StepMount.
 type labeling struct {
 	node *node
 	machine.Labeling
@@ -33,7 +34,9 @@ func missingLabels(nodes []*node, path string) (missing []labeling) {
 	return missing
 }
 
-// checkOldSockets refuses a new node that would connect to an old socket. A service that runs on that member could then crash it.
+// checkOldSockets adds a problem for each member that the new node would connect to, and whose listening socket is
+// old in the sense of [lsm.OldListener]. A service that runs on that member could then crash it. A node connects to
+// the nodes with lower numbers.
 func checkOldSockets(members []*node, added *node, found *problems) {
 	for _, n := range members {
 		if n.facts.OldSocket && n.number < added.number {

@@ -16,7 +16,9 @@ var (
 	mysqlCheck  = lazy.Regexp(`(?:^|\s)tcp:(?:\S*:)?3306$`)
 )
 
-// checkCommands reports the commands and checks that would not do what the user expects.
+// checkCommands reports the commands and checks that would not do what the user expects. For example, a command that
+// searches processes by a pattern also matches the sudo or shell that runs "clinit add", because their arguments
+// contain that pattern.
 func (a *addition) checkCommands(found *problems) {
 	const fix = "begin the pattern with ^, or type clinit add directly in root's shell"
 	callers := callers()
@@ -38,7 +40,8 @@ func (a *addition) checkCommands(found *problems) {
 	}
 }
 
-// callers returns the arguments of the ancestors of this process. clinit hides its own, but sudo has a copy.
+// callers returns the command lines of the ancestors of this process, the parent first. clinit hides its own
+// arguments, but sudo has a copy of them.
 func callers() (all [][]string) {
 	for pid := fmt.Sprint(os.Getppid()); ; {
 		status, _ := os.ReadFile("/proc/" + pid + "/status")

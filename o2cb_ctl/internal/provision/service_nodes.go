@@ -11,7 +11,8 @@ import (
 
 // This file refuses a new group that no node would start, before its service is stopped.
 
-// checkDrained refuses a new group if all nodes that may run it are drained.
+// checkDrained adds a problem for a new group if all nodes that may run it are drained. A drained node starts no
+// cluster group until "clinit undrain".
 func (a *addition) checkDrained(found *problems) {
 	var drained []string
 	for _, t := range a.tables {
@@ -33,13 +34,14 @@ func (a *addition) checkJoined(found *problems) {
 	for _, n := range a.all {
 		switch t := a.tables[n]; {
 		case !a.allows(n):
+			// The group may not run on this node anyway.
 		case t.facts.NoHeartbeat:
 			outside.add(n.name, "no heartbeat runs, so clinit cannot join the cluster",
 				"mount a volume there, or type there: o2cb_ctl heartbeat start DEVICE")
 		case t.Report != nil && slices.ContainsFunc(t.Report.Problems(), isOutside):
 			outside.add(n.name, "clinit runs, but has not joined the cluster", "its log says why; type there: journalctl -u clinit")
 		default:
-			return
+			return // this node can run the group
 		}
 	}
 	if a.isNew() && len(*found) == 0 { // another problem, such as an unmounted volume, is the better explanation

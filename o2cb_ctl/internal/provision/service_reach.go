@@ -15,8 +15,9 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/machine"
 )
 
-// tryAddresses warns of the addresses and ports that a standby cannot reach. The group's checks cannot tell, because their packets
-// never leave the owner.
+// tryAddresses makes another node connect to the group's addresses and ports, and leaves a warning for each that does
+// not answer. owner is the node that runs the group. The group's own checks cannot find this fault, because their
+// packets never leave the owner.
 func (a *addition) tryAddresses(ctx context.Context, owner *node) {
 	at := slices.IndexFunc(a.all, func(n *node) bool { return n != owner && a.allows(n) })
 	if at < 0 || !a.spec.Has("address", "nfs") {

@@ -32,10 +32,11 @@ func (e *editor) removeService(ctx context.Context) error {
 		func() error { return e.remove(ctx) })
 }
 
-// has reports whether a node's table has the group, and knows whether its daemon has.
-func (e *editor) has(t *table) bool { return t.next.Table != t.Table }
+// tableHasGroup reports whether a node's table has lines of the group. lookAtRemoval must have set t.next.
+func (e *editor) tableHasGroup(t *table) bool { return t.next.Table != t.Table }
 
-func (e *editor) knows(t *table) bool {
+// daemonKnowsGroup reports whether a node's daemon has the group in its status.
+func (e *editor) daemonKnowsGroup(t *table) bool {
 	_, known := machine.GroupOf(t.Report, e.group)
 	return known
 }
@@ -49,12 +50,14 @@ func (e *editor) removedUnits() (all []string) {
 	return slices.Compact(all)
 }
 
+// lookAtRemoval computes the next table of each node, and returns the problems that prevent the removal. It fails if
+// no node has the group.
 func (e *editor) lookAtRemoval(ctx context.Context) (found problems, err error) {
 	for _, n := range e.all {
 		t := e.tables[n]
 		t.next.Access = t.Access
 		_, t.next.Table = service.Split(t.Table, e.group)
-		e.checkUnread(n, !e.has(t) && e.knows(t), &found)
+		e.checkUnread(n, !e.tableHasGroup(t) && e.daemonKnowsGroup(t), &found)
 		before, _ := cltab.Parse(build.TableFile, t.Table)
 		for _, other := range before.Groups() {
 			if before.Policy(other).With == e.group || slices.Contains(before.After(other), e.group) {
@@ -65,6 +68,7 @@ func (e *editor) lookAtRemoval(ctx context.Context) (found problems, err error) 
 		g, _ := machine.GroupOf(t.Report, e.group)
 		switch _, findings := cltab.Parse(build.TableFile, t.next.Table); {
 		case len(found) > 0:
+			// A problem is known already.
 		case findings.Err() != nil:
 			found.add(n.name, build.TableFile+" has errors in other lines",
 				"clinit check shows them; correct them, and type clbuild")
@@ -72,7 +76,7 @@ func (e *editor) lookAtRemoval(ctx context.Context) (found problems, err error) 
 			found.add(n.name, "group "+e.group+" is frozen, so it cannot stop", "clinit thaw "+e.group)
 		}
 	}
-	if len(e.where(e.has)) == 0 && len(e.where(e.knows)) == 0 {
+	if len(e.where(e.tableHasGroup)) == 0 && len(e.where(e.daemonKnowsGroup)) == 0 {
 		table, _ := cltab.Parse(build.TableFile, e.tables[e.own].Table)
 		if near := textfile.Nearest(e.group, table.Groups()); near != "" {
 			return nil, fmt.Errorf("no node has a group %s; did you mean %s?", e.group, near) //nolint:staticcheck // a question
@@ -89,9 +93,10 @@ func (e *editor) lookAtRemoval(ctx context.Context) (found problems, err error) 
 	return found, err
 }
 
-// stoppers returns the nodes that are told to stop the group. A local group may run on all of them.
+// stoppers returns the nodes that are told to stop the group. For a cluster group, one node is enough. A local group
+// may run on all nodes that have it.
 func (e *editor) stoppers() []*node {
-	nodes := e.where(func(t *table) bool { return e.has(t) && e.knows(t) })
+	nodes := e.where(func(t *table) bool { return e.tableHasGroup(t) && e.daemonKnowsGroup(t) })
 	if g, at := e.state(); g.Cluster != nil && slices.Contains(nodes, at) {
 		return []*node{at}
 	}
@@ -118,6 +123,7 @@ func (e *editor) removalSteps() []Step {
 	return steps
 }
 
+// remove stops the group, disables or masks its units, and only then writes the tables without it.
 func (e *editor) remove(ctx context.Context) error {
 	if err := e.stop(ctx, e.stoppers()...); err != nil {
 		return err

@@ -14,6 +14,18 @@
 //
 // [Converge] (converge.go, desired.go) combines Init and AddNode for a tool such as Ansible. That tool
 // carries the answers between the nodes, in place of ssh (relay.go).
+//
+// The package uses these words:
+//   - A member is a node that is in the cluster already.
+//   - The facts of a node are what it reports about itself ([machine.Facts]).
+//   - A [Problem] prevents the operation. It is found before anything is changed.
+//   - A [Task] does not prevent the operation. It is printed at the end, as work for the administrator.
+//   - A [Step] is one line of the plan that the user sees. A [machine.Step] is a remote call to one node.
+//   - The table is /etc/cltab. It defines the groups, which are the services that the daemon clinit runs.
+//   - Storage fencing makes the disk refuse the writes of a dead node. Each live node has a key on the disk, and the
+//     disk has a persistent reservation.
+//   - The fence files, in /etc/ocfs2/fence, say how to switch off the power of each node.
+//   - An older o2cb is an earlier version of this package on another node. It may lack some facts and steps.
 package provision
 
 import (
@@ -45,17 +57,17 @@ type Options struct {
 type session struct {
 	Options
 	r     request
-	local bool
+	local bool // init --local: the cluster has only this machine
 
 	shell     *ssh.Shell                         // nil for [Converge]
-	connect   func(context.Context, *node) error // sets the node's ask
-	remaining []Task
-	result    string // the last line of the output, if the plan cannot know it
+	connect   func(context.Context, *node) error // logs in on a node, and sets node.ask
+	remaining []Task                             // the tasks to print at the end
+	result    string                             // the last line of the output, if the plan cannot know it
 
 	// Only [Converge] sets these.
 	outcome  *Outcome // collects the reports, which are then not printed
 	ownTable string   // the table that a new node gets from the caller, and not from a member
-	ownPower bool     // the same holds for the fence files
+	ownPower bool     // a new node gets the fence files from the caller, and not from a member
 }
 
 // withShell calls do with a session that reaches the other nodes over ssh.
@@ -72,6 +84,7 @@ func (s *session) withShell(do func() error) error {
 	s.shell = shell
 	s.connect = func(ctx context.Context, n *node) (err error) {
 		var host *ssh.Host
+		// LocalNode returns no error if the node's name matches the host name. That node needs no ssh.
 		if _, other := (&cluster.Cluster{Nodes: []cluster.Node{{Name: n.name}}}).LocalNode(own); other == nil {
 			host, err = shell.Here(ctx, n.name)
 		} else {
@@ -85,8 +98,9 @@ func (s *session) withShell(do func() error) error {
 	return do()
 }
 
-// login opens the connections, one after the other: ssh and sudo may ask for something. Then it waits for
-// the steps of an interrupted command.
+// login connects to the nodes one after the other, because ssh and sudo may prompt the user. It returns a problem for
+// each node that refuses the login. If there is none, it waits until the nodes have finished any step that an
+// interrupted command has left running.
 func (s *session) login(ctx context.Context, nodes []*node) (found problems, err error) {
 	for _, n := range nodes {
 		err := s.connect(ctx, n)
@@ -102,7 +116,8 @@ func (s *session) login(ctx context.Context, nodes []*node) (found problems, err
 	return nil, do(ctx, nodes, machine.StepSettle, struct{}{})
 }
 
-// interview asks for what the command line does not have, and returns the operands.
+// interview prompts for the cluster, the nodes and the disk, unless they are known already, and for the mount point.
+// It returns the operands. own is the host name of this machine.
 func (s *session) interview(ctx context.Context, own string, args []string) (_ []string, err error) {
 	std := s.Std
 	if len(args) == 0 {

@@ -29,7 +29,8 @@ const (
 	recoveryOfMany = 9
 )
 
-// addFailovers sets Failover for each other node that takes part in the cluster.
+// addFailovers sets Failover for each other node that takes part in the cluster. nodes must be in the order of
+// f.status.Cluster.Nodes.
 func (f facts) addFailovers(nodes []Node) {
 	var others []*Node
 	for i, n := range nodes {
@@ -53,8 +54,11 @@ func isController(agent string) bool {
 	})
 }
 
+// failovers returns the ways in which the death of a node would be detected, the fastest first. deadTime and recovery
+// are in seconds. The dead time is listed only if no faster way works after a loss of the node's power.
 func failovers(service fence.Report, node string, deadTime float64, recovery int) (all []Failover) {
 	add := func(by string, after float64) { all = append(all, Failover{by, int(math.Round(after)) + recovery}) }
+	// A way counts only if o2cb-fence runs, and acts before the dead time is over.
 	helps := func(after float64) bool { return service.Running && 0 < after && after < deadTime }
 	after, _ := strconv.ParseFloat(cmp.Or(service.FenceAfter, settings.DefaultFenceAfter), 64) // 0 for dry-run and never
 	coversPowerLoss := false

@@ -10,6 +10,9 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/doctor"
 )
 
+// This file turns the report of clinit into the groups and the problems of the verdict. It corrects that report with
+// what the kernel knows about the nodes.
+
 // Group is a group of clinit.
 type Group struct {
 	Name string `json:"name"`
@@ -26,6 +29,7 @@ type Group struct {
 // NeedsStandby reports whether the group should survive the loss of its node.
 func (g Group) NeedsStandby() bool { return !g.Local && !g.Limited && g.State == "running" }
 
+// groups returns the groups in clinit's report. Without a report, it returns the cluster groups of the table.
 func (f facts) groups(nodes []Node) []Group {
 	all := []Group{}
 	if f.clinit.report == nil {
@@ -55,6 +59,7 @@ func (f facts) groups(nodes []Node) []Group {
 			g.Standby = append(g.Standby, c.Standby...)
 			g.Limited = c.Limited
 		}
+		// A group whose node is lost may have stopped, although clinit still reports it as running.
 		inDoubt := slices.ContainsFunc(nodes, func(n Node) bool { return n.Name == g.Node && n.isLost() })
 		if isUnread(r) {
 			g.State = f.stateFromOutside(r.Name)
@@ -74,8 +79,8 @@ func isUnread(g clinit.GroupReport) bool {
 	})
 }
 
-// readGroupProblems takes the problems from clinit's report. It first marks the silent owners: the daemon finds them some
-// seconds later, and an older one never does.
+// readGroupProblems takes the problems from clinit's report. It first marks the groups whose node is silent, because
+// the daemon notices that some seconds later, and an older daemon never does.
 func (f *facts) readGroupProblems() {
 	r, silent := f.clinit.report, f.status.SilentNodes()
 	if r == nil {
@@ -94,7 +99,8 @@ func (f *facts) readGroupProblems() {
 	}
 }
 
-// withGroupProblems adds the problems of clinit to those of the kernel. A lost node gives one problem, not two.
+// withGroupProblems adds the problems of clinit to all, which has those of the kernel. If both report the same lost
+// node, the result has one problem for it.
 func (f facts) withGroupProblems(all []Problem, c Cluster) []Problem {
 	effect := "it cannot run the groups of /etc/cltab"
 	if f.frozenGroups != nil {
@@ -128,11 +134,13 @@ func (f facts) withGroupProblems(all []Problem, c Cluster) []Problem {
 			all = append(all, p)
 			continue
 		}
+		// clinit misses a node. If the kernel has a problem about that node too, add the groups to that problem.
 		isAboutAbsentNode := func(o Problem) bool { return o.Node == found.Absent && o.Check != groupsCheck }
 		if i := slices.IndexFunc(all, isAboutAbsentNode); i >= 0 {
 			all[i].addGroups(found.Groups, c.Groups)
 			continue
 		}
+		// If the node is up, only its daemon is missing.
 		if slices.ContainsFunc(c.Nodes, func(n Node) bool { return n.Name == found.Absent && n.State == up }) {
 			p.Code = "peer-daemon-absent"
 			p.Found = "clinit does not run on " + found.Absent + ", or has not joined yet"

@@ -66,6 +66,8 @@ func (f facts) nodes() []Node {
 	return all
 }
 
+// nodeState returns the state of a node. The first matching case wins, so a fence or a suspicion of o2cb-fence
+// outranks what the kernel reports. n.Live and n.Connected are nil if they are not known.
 func (f facts) nodeState(n libo2cb.NodeStatus) string {
 	regions, service := f.status.Cluster.Regions, f.status.Fencing
 	switch {
@@ -79,6 +81,7 @@ func (f facts) nodeState(n libo2cb.NodeStatus) string {
 		return unknown
 	case n.Live != nil && !*n.Live:
 		return noHeartbeat
+	// A late node that is also silent is reported as late, even if it has lost its connection too.
 	case f.status.IsLate(n) && slices.Contains(f.status.SilentNodes(), n.Name):
 		return late
 	case n.Live != nil && n.Connected != nil && !*n.Connected:
@@ -87,6 +90,7 @@ func (f facts) nodeState(n libo2cb.NodeStatus) string {
 		return late
 	case n.Connected != nil && *n.Connected:
 		return up
+	// The node is late, and is not known to be connected.
 	case f.status.IsLate(n):
 		return late
 	}
@@ -118,6 +122,7 @@ func (f facts) volumes(n libo2cb.NodeStatus) []string {
 	return mounted
 }
 
+// fencing returns the value of Node.Fencing. "disk" requires that storage fencing protects every disk.
 func (f facts) fencing(n libo2cb.NodeStatus) []string {
 	service, methods := f.status.Fencing, []string{}
 	isUnprotected := func(d fence.Disk) bool { return d.State != fence.Protected }

@@ -21,6 +21,10 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/doctor"
 )
 
+// A node whose clinit is stopped, or has not joined the cluster, does not know where the groups run. It is outside.
+// This file estimates from stored commands and from pings whether the groups are down. A node is stranded if it lacks
+// a volume, sees no other node, and is not merely booting or shutting down.
+
 // outside is what a node knows of the cluster groups while its clinit is not in the cluster.
 type outside struct {
 	halted    bool     // by clhalt --all
@@ -29,6 +33,7 @@ type outside struct {
 	pinged    bool     // some of them have an address
 }
 
+// readOutside fills f.outside, unless clinit knows the state of all groups.
 func (f *facts) readOutside(root string) {
 	if r := f.clinit.report; r != nil && !slices.ContainsFunc(r.Groups, isUnread) {
 		return
@@ -50,7 +55,8 @@ func (f *facts) readOutside(root string) {
 	}
 }
 
-// pingGroups returns the groups that have an address which answers.
+// pingGroups pings the addresses of the named groups, and returns the groups that answer. pinged is false if no ping
+// was sent. If pings cannot be sent, all groups count as answering.
 func pingGroups(table *cltab.Table, names []string) (answering []string, pinged bool) {
 	groups := map[netip.Addr]string{}
 	for _, l := range table.Lines {
@@ -75,6 +81,7 @@ func pingGroups(table *cltab.Table, names []string) (answering []string, pinged 
 	return answering, true
 }
 
+// hasHeartbeat reports whether this node has a heartbeat region.
 func (f facts) hasHeartbeat() bool {
 	return f.status.Cluster != nil && len(f.status.Cluster.Regions) > 0
 }

@@ -2,6 +2,16 @@
 
 // Package verdict says in one word how the cluster is, and lists its problems. It covers nodes, volumes,
 // fencing, the groups of clinit and the disks of clnbd. Every command that reports health gets it from [Take].
+//
+// Take first collects the facts (collect.go), and judge then turns them into problems. The verdict is that of the
+// worst problem. The package uses these words:
+//   - clinit is the daemon that runs groups, which are the services in its table, /etc/cltab.
+//   - A standby is a node that could take a group over.
+//   - clnbd is the daemon that serves and attaches disks over the network.
+//   - o2cb-fence is the service that watches the heartbeats, and fences dead nodes.
+//   - A region is the area of a disk to which the nodes write their heartbeats.
+//   - The dead time is how long the kernel waits before it declares a node without heartbeats dead.
+//   - doctor is the package behind "o2cb_ctl doctor", which makes more and slower checks.
 package verdict
 
 import (
@@ -86,6 +96,7 @@ func (p Problem) Word() Word {
 		return Down
 	case p.State == doctor.Warning:
 		return Degraded
+	// Only errors are left. An error of a group is an outage, and any other error endangers the node or its data.
 	case p.Check == groupsCheck:
 		return Down
 	}
@@ -173,7 +184,8 @@ func (p Problem) Matches(r doctor.Result) bool {
 	return r.State != doctor.OK && isSame
 }
 
-// AddTo returns an examination with the problems that it lacks.
+// AddTo returns a report of package doctor, completed with the problems of the verdict. A problem that the report has
+// already is updated where the verdict knows more. The counts of errors and warnings are adjusted.
 func (c Cluster) AddTo(report doctor.Report) doctor.Report {
 	examined := report.Results
 	report.Results = slices.Clone(examined)
@@ -200,6 +212,7 @@ func (c Cluster) AddTo(report doctor.Report) doctor.Report {
 			report.Warnings++
 		}
 	}
+	// Do not say that the settings are fine next to a problem which says that the boot would fail.
 	if slices.ContainsFunc(c.Problems, func(p Problem) bool { return p.Code == problemcode.BootFails }) {
 		report.Results = slices.DeleteFunc(report.Results, func(r doctor.Result) bool {
 			return r.Check == settingsCheck && r.State == doctor.OK

@@ -66,6 +66,7 @@ func Lookup(message string) (Entry, bool) {
 	return Entry{r.kind, r.meaning, r.fix}, true
 }
 
+// find returns the first rule that matches a message, or nil.
 func find(message string) *rule {
 	relevant := Relevant(message)
 	function, text := splitFunction(message)
@@ -87,6 +88,7 @@ func find(message string) *rule {
 	return nil
 }
 
+// matches reports whether s matches a pattern. [rule] describes the syntax.
 func matches(pattern, s string) bool {
 	for alternative := range strings.SplitSeq(pattern, "|") {
 		if number, ok := strings.CutPrefix(alternative, "#"); ok {
@@ -95,6 +97,7 @@ func matches(pattern, s string) bool {
 			}
 			continue
 		}
+		// Find the fragments between the stars, each after the previous one.
 		rest, found := s, true
 		for more := true; more && found; {
 			var fragment string

@@ -2,6 +2,12 @@
 
 package catalog
 
+// Each rule in this file has five fields: a pattern for the kernel function that logs the message, a pattern for its
+// text, its kind, its meaning, and the fix. The first matching rule wins.
+//
+// In a pattern, "|" separates alternatives, "*" stands for any text, and "#5" finds the error number -5. A pattern
+// matches anywhere in the text, so "nother node" finds both "Another node" and "another node".
+
 // The advice that several rules share.
 const (
 	checkDisk    = "Check the path from this node to the disk: dmesg, multipath -ll."

@@ -2,6 +2,9 @@
 
 // Package gather reads this machine's evidence for package postmortem: the journal or syslog, pstore, kdump,
 // the reasons for earlier resets, and the heartbeat blocks of the other nodes. It changes nothing.
+//
+// pstore is the kernel's store for its last messages, which survives a reset. kdump saves the memory and the log of a
+// kernel that has panicked. A gap is a sentence that tells the user which part of a log could not be read.
 package gather
 
 import (
@@ -55,6 +58,7 @@ func Machine(ctx context.Context, root string) (postmortem.Machine, error) {
 	return m, err
 }
 
+// witnessMode returns the mode of clinit's witness, or "" if the settings cannot be read.
 func witnessMode(root string) postmortem.WitnessMode {
 	s, _, _, err := settings.LoadMachine(root)
 	if err != nil {
@@ -103,7 +107,7 @@ func pstoreBackend(root string) string {
 // volumeLabels returns the names of the volumes that udev has found, by the UUID as O2CB writes it.
 func volumeLabels(root string) map[string]string {
 	const folder = "dev/disk/by-"
-	devices := map[string]string{}
+	devices := map[string]string{} // the label of each device
 	named, _ := filepath.Glob(filepath.Join(root, folder+"label", "*"))
 	for _, link := range named {
 		if device, err := filepath.EvalSymlinks(link); err == nil {
@@ -154,6 +158,7 @@ func readHeartbeats(ctx context.Context, running *beat.Running) []postmortem.Hea
 
 // heartbeatOf returns what a heartbeat block says. names are those of the nodes, by number.
 func heartbeatOf(s volume.Slot, device string, names map[int]string) postmortem.Heartbeat {
+	// The sequence number of a heartbeat is its time in seconds. A node that leaves cleanly writes the generation 0.
 	b := postmortem.Heartbeat{
 		Number: s.Number,
 		Device: "/dev/" + device,
@@ -181,7 +186,7 @@ const (
 type pstorePart struct {
 	folder string
 	id     string // Panic#1: the same for all parts of a record
-	number int
+	number int    // 1 is the newest part of the kernel's log
 	time   time.Time
 	text   string
 }
@@ -219,6 +224,7 @@ func joinParts(parts []pstorePart) []postmortem.Record {
 	})
 	var all []postmortem.Record
 	for len(parts) > 0 {
+		// The first n parts form one record.
 		n := 1
 		for n < len(parts) && parts[n].continues(parts[:n]) {
 			n++

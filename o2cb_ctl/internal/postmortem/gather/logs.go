@@ -20,6 +20,10 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/postmortem"
 )
 
+// This file reads the system log: from the journal if there is one, and otherwise from the files of syslog. A power
+// cut can damage the journal, so several functions have a second way to read it; see also torn.go. Functions with a
+// parameter gaps append to it what they could not read.
+
 const (
 	maxBoots = 6    // how many boots are read
 	maxLines = 3000 // how many of the last messages of a boot are kept, and how many earlier ones about the cluster
@@ -48,6 +52,7 @@ func readBoots(ctx context.Context, root string, gaps *[]string) (string, error)
 		return readSyslog(root, gaps)
 	}
 	var all strings.Builder
+	// journalctl numbers the present boot 0, and the earlier ones -1, -2 and so on.
 	for boot := 1 - maxBoots; boot <= 0; boot++ {
 		at := "--boot=" + strconv.Itoa(boot)
 		text, err := readNewest(ctx, root, gaps, at)
@@ -134,8 +139,8 @@ func damagedFiles(warnings string) (gaps []string) {
 	return gaps
 }
 
-// readNewest returns the last messages, and before them the earlier ones that are about the cluster.
-// It adds to gaps if a limit ends the search.
+// readNewest returns the last maxLines messages, preceded by earlier ones that are about the cluster. options are
+// further options of journalctl. It adds to gaps if a limit ends the search.
 func readNewest(ctx context.Context, root string, gaps *[]string, options ...string) (string, error) {
 	var kept []string
 	var deadline time.Time
@@ -159,8 +164,8 @@ func readNewest(ctx context.Context, root string, gaps *[]string, options ...str
 	return strings.Join(kept, ""), err
 }
 
-// readAround returns the messages around a time, or the newest ones for the time 0. The period must
-// include what [postmortem.Verdict.AddPeerLogs] examines: 2 minutes before an end and 4 minutes after it.
+// readAround returns the messages around a time, or the newest ones if at is the Unix time 0. The period must include
+// what [postmortem.Verdict.AddPeerLogs] examines: 2 minutes before an end and 4 minutes after it.
 func readAround(ctx context.Context, root string, at time.Time, gaps *[]string) (string, error) {
 	begin, err := journalStart(ctx, root)
 	if err != nil || begin.IsZero() {
@@ -190,6 +195,7 @@ func readAround(ctx context.Context, root string, at time.Time, gaps *[]string) 
 // It sets no limit with --lines: that would count irrelevant lines, and versions of systemd differ in which end they drop.
 func Since(ctx context.Context, root string, from time.Time) (postmortem.NodeLog, error) {
 	begin, err := journalStart(ctx, root)
+	// This user can read no journal, so use the files of syslog if there are any.
 	if begin.IsZero() {
 		switch {
 		case err == nil && syslogFile(root) == "" && os.Geteuid() != 0:
@@ -401,6 +407,7 @@ func formatTime(at time.Time) string { return at.Local().Format(time.DateTime + 
 // lines that continue a message: their text could pose as an entry of the kernel. It shortens very long lines.
 func scanEntries(in io.Reader, yield func(entry string) bool) error {
 	reader := bufio.NewReaderSize(in, 16<<10)
+	// skip is true while the rest of an overlong line is read.
 	for skip := false; ; {
 		line, more, err := reader.ReadLine()
 		if err == io.EOF {

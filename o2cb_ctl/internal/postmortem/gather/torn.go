@@ -14,6 +14,9 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/postmortem"
 )
 
+// This file reads torn journal files. A file is torn if a power cut has lost its last entries, while its header and
+// indexes still point to them. These are the files that have the last messages before a reset.
+
 // tornFiles returns the journal files whose indexes point to entries that a power cut has lost. journalctl gives no
 // warning for such a file. It skips entries when it reads backwards, and the whole file if one match meets the damage.
 func tornFiles(root string) []string {
@@ -34,6 +37,7 @@ func isTorn(path string) bool {
 	if _, err := file.ReadAt(field[:], tailObjectOffset); err != nil {
 		return false
 	}
+	// field has the offset of the last object now. An object that was never written begins with zeros.
 	_, err = file.ReadAt(field[:], int64(binary.LittleEndian.Uint64(field[:])))
 	return err == nil && field == [8]byte{}
 }
@@ -70,6 +74,7 @@ func compareTimes(a, b string) int {
 
 // hasKnownSender reports whether an entry is from the kernel or from one of the programs.
 func hasKnownSender(entry string) bool {
+	// An entry has the form "TIME HOST SENDER[PID]: MESSAGE".
 	words := strings.SplitN(entry, " ", 4)
 	if len(words) < 4 {
 		return false
@@ -123,12 +128,12 @@ func addTorn(ctx context.Context, root, log string, gaps *[]string, q tornQuery)
 	return strings.Join(entries, "")
 }
 
-// joinEntries returns the entries of a log that later lacks, followed by later.
-func joinEntries(log string, later []string) []string {
-	repeated := make(map[string]bool, len(later))
-	for _, entry := range later {
+// joinEntries returns the entries of log that are not in newer, followed by all entries of newer.
+func joinEntries(log string, newer []string) []string {
+	repeated := make(map[string]bool, len(newer))
+	for _, entry := range newer {
 		repeated[entry] = true
 	}
 	earlier := slices.DeleteFunc(slices.Collect(strings.Lines(log)), func(entry string) bool { return repeated[entry] })
-	return append(earlier, later...)
+	return append(earlier, newer...)
 }

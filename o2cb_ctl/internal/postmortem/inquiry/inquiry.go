@@ -2,6 +2,9 @@
 
 // Package inquiry asks the nodes of a cluster, over ssh, for their logs and their state. It does the work of
 // the verbs why, history and report. Package postmortem explains the answers.
+//
+// A node that cannot be asked does not fail a command: the result lists it as unasked, with the reason. A gap is a
+// part of a log that could not be read. The end of a node is its reset, crash or shutdown.
 package inquiry
 
 import (
@@ -45,11 +48,11 @@ type Options struct {
 // start only read its fields.
 type Inquiry struct {
 	options  Options
-	own      string // the name of this node
-	nodes    []cluster.Node
-	private  bool // this user may not read the configuration
+	own      string         // the name of this node
+	nodes    []cluster.Node // all nodes of the cluster, including this one; nil without a configuration
+	private  bool           // this user may not read the configuration
 	password ssh.Password
-	unasked  []string
+	unasked  []string // why nodes could not be asked
 	gaps     []string // what limits have left out of the logs, each with its node
 }
 
@@ -118,8 +121,8 @@ func (q *Inquiry) Nodes() []string {
 
 // logQuery selects an excerpt of a node's log.
 type logQuery struct {
-	local      func(context.Context) (postmortem.NodeLog, error)
-	remoteFlag string // the same query as a flag of LogsVerb
+	local      func(context.Context) (postmortem.NodeLog, error) // runs the query on this machine
+	remoteFlag string                                            // the same query as a flag of LogsVerb
 }
 
 func (q *Inquiry) queryAround(at time.Time) logQuery {
@@ -230,12 +233,14 @@ func (q *Inquiry) Why(ctx context.Context, name string) (WhyReport, error) {
 	if err != nil {
 		q.unasked = append(q.unasked, err.Error())
 	}
+	// The kernel's messages name a node by its number. "none" matches no message.
 	number := "none"
 	if i := slices.IndexFunc(q.nodes, func(n cluster.Node) bool { return n.Name == name }); i >= 0 {
 		number = strconv.Itoa(q.nodes[i].Number)
 	}
 	q.noteGaps(name, m.Gaps)
 	all := m.Explain()
+	// If the node's own log has a verdict, refine it with the logs of the other nodes.
 	if main, found := postmortem.MainVerdict(all); found {
 		report := NewWhyReport(all, main)
 		if report.Uncertainty() > 5*time.Minute { // queryAround covers only some minutes, and could miss the end
@@ -247,6 +252,7 @@ func (q *Inquiry) Why(ctx context.Context, name string) (WhyReport, error) {
 		report.Unasked, report.Incomplete = q.unasked, q.gaps
 		return report, nil
 	}
+	// Otherwise only the other nodes can know. The time 0 asks for their newest messages.
 	v, found := postmortem.ExplainFromPeers(name, number, q.peerLogs(ctx, name, q.queryAround(time.Unix(0, 0))))
 	if !found {
 		return WhyReport{}, q.noVerdictError(name, err)
@@ -309,12 +315,15 @@ func (q *Inquiry) ownLog(ctx context.Context, query logQuery) (log postmortem.No
 	return query.local(ctx)
 }
 
-// peerLogs asks all nodes but one at the same time. Only sudo may prompt for a password, and ssh may not.
+// peerLogs returns the logs of all nodes, in the order of q.nodes. The log of the node named except stays empty, as
+// does that of a node which does not answer. The nodes are asked at the same time, without a terminal. Only a node
+// whose sudo needs a password is then asked again with a prompt.
 func (q *Inquiry) peerLogs(ctx context.Context, except string, query logQuery) []postmortem.NodeLog {
 	logs := make([]postmortem.NodeLog, len(q.nodes))
 	problems := ssh.Each(q.nodes, func(i int, n cluster.Node) (err error) {
 		switch {
 		case n.Name == except, q.options.NoPeers && n.Name != q.own:
+			// This node is not asked.
 		case n.Name == q.own:
 			logs[i], err = q.ownLog(ctx, query)
 		default:

@@ -21,7 +21,8 @@ import (
 // or the output of a check, the first group has that key.
 var jsonString = lazy.Regexp(`((?:"found"|"expected"|"mend"|"fix"|"output"):\s*)?("(?:[^"\\]|\\.)*")`)
 
-// notifySetting matches the value of O2CB_NOTIFY, also under a misspelt name, and any URL.
+// notifySetting matches O2CB_NOTIFY, also under a misspelt name, and any URL, up to the end of the line. The first
+// group is the part that is kept.
 var notifySetting = lazy.Regexp(`(?i)(O2CB_NOTI\w*=|https?://).*`)
 
 // redactSettings omits the recipient of messages, because the URL of a webhook is a secret.
@@ -29,13 +30,15 @@ func redactSettings(text []byte) []byte {
 	return notifySetting().ReplaceAll(text, []byte("${1}"+postmortem.Omitted))
 }
 
-// redactGroups is redactMessages for the output of clstat, and also omits the values of those keys.
+// redactGroups is redactMessages for the output of clstat. It also omits the values of the keys that jsonString
+// names.
 func redactGroups(text []byte) []byte { return redactJSON(text, true) }
 
 // groupProblem matches a problem of the groups in the JSON of status and doctor. The first group is what precedes its text.
 var groupProblem = lazy.Regexp(`("check":\s*"groups",\s*"state":\s*"\w+",\s*"found":\s*)"(?:[^"\\]|\\.)*"`)
 
-// redactProblems omits those texts, because they can quote the output of a command. groups.json has their facts.
+// redactProblems omits the texts of the problems that groupProblem matches, because they can quote the output of a
+// command. The file groups.json of the report has their facts.
 func redactProblems(text []byte) []byte {
 	return groupProblem().ReplaceAll(text, []byte(`$1"`+postmortem.Omitted+`"`))
 }
@@ -43,6 +46,8 @@ func redactProblems(text []byte) []byte {
 // redactMessages applies [postmortem.Redact] to each string of a JSON document.
 func redactMessages(text []byte) []byte { return redactJSON(text, false) }
 
+// redactJSON applies [postmortem.Redact] to each string of a JSON document. If byKey is true, it also omits the
+// values of the keys that jsonString names. Text that is not valid JSON goes to redactFailure.
 func redactJSON(text []byte, byKey bool) []byte {
 	if !json.Valid(text) {
 		return redactFailure(text)

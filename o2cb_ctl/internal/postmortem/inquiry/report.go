@@ -21,12 +21,15 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/ssh"
 )
 
+// This file implements "o2cb_ctl report". It runs a fixed list of commands on each node, removes secrets from their
+// output, and packs the results into an archive.
+
 // reportFile is a file of a report. The table of clinit and the configuration of clnbd may contain passwords,
 // so no part reads them, and the parts that may quote the table have a filter.
 type reportFile struct {
 	name        string
 	description string
-	command     string              // O2CB is this program, and ROOT the root of the machine
+	command     string              // a shell command; the words O2CB and ROOT stand for this program and the root directory
 	filter      func([]byte) []byte // nil: the output is kept as it is
 }
 
@@ -84,7 +87,8 @@ func (q *Inquiry) Collect(ctx context.Context) (Collection, error) {
 // commandTimeout is how many seconds one command may take, because a disk may hang.
 const commandTimeout = "60"
 
-// collect runs the commands on a node. One that fails says why in its file.
+// collect runs the commands on a node, and returns their filtered output in the order of reportFiles. If a command
+// fails without output, its file has the error message.
 func (q *Inquiry) collect(ctx context.Context, std cli.Streams, node string) (files [][]byte, gaps []string, err error) {
 	host, end, err := q.login(ctx, std, node)
 	if err != nil {
@@ -118,6 +122,7 @@ func (q *Inquiry) collect(ctx context.Context, std cli.Streams, node string) (fi
 // gapsOf returns what the output of a part lacks. A status other than 0 alone is no gap: status and doctor use it
 // to report a problem of the cluster.
 func gapsOf(text []byte, err error) []string {
+	// These are the exit statuses of timeout(1) and ssh(1). A process that a signal has killed has the status -1.
 	const timedOut, sshFailed = 124, 255
 	exit, exited := errors.AsType[*exec.ExitError](err)
 	ranToEnd := exited && exit.ExitCode() != sshFailed && exit.ExitCode() >= 0

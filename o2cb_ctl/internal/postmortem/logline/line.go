@@ -16,6 +16,9 @@ import (
 	"time"
 )
 
+// This file splits one line into its prefix and its message. The prefix has no fixed format, so it is read word by
+// word. The methods and functions named cut… remove one element from the start of a text.
+
 // Line is one message of a log.
 type Line struct {
 	At         Time
@@ -67,7 +70,8 @@ type prefixScanner struct {
 	hostCandidate string // the last skipped word, if it can be a host name
 }
 
-// cutStamp reads a priority or a time stamp.
+// cutStamp reads a priority or a time stamp at the start of p.rest, and reports whether it has found one. A line of
+// RFC 5424 is read completely.
 func (p *prefixScanner) cutStamp() bool {
 	rest := cutPriority(p.rest)
 	if l, is := parseSyslog(rest); is {
@@ -94,7 +98,7 @@ func (p *prefixScanner) cutStamp() bool {
 		p.stamped = true
 		p.skipped = 0
 		p.hostCandidate = ""
-	case len(rest) == len(p.rest):
+	case len(rest) == len(p.rest): // there was no priority either
 		return false
 	}
 	p.rest = rest
@@ -103,7 +107,8 @@ func (p *prefixScanner) cutStamp() bool {
 	return true
 }
 
-// cutWord reads one word, and reports whether to continue the search.
+// cutWord reads one word, and reports whether to continue the search. The search ends at the name of the sender, or
+// at the start of a kernel message. Any other word is skipped, and remembered as a possible host name.
 func (p *prefixScanner) cutWord() bool {
 	word, after := firstWord(p.rest)
 	program, hasPID := programOf(word)
@@ -155,6 +160,7 @@ func (p *prefixScanner) cutWord() bool {
 		if isHost(word) && p.isPlausiblePrefix() {
 			p.hostCandidate = word
 		}
+		// After the kernel's own time stamp, at most one word may precede the message.
 		return p.At.Uptime < 0 || p.skipped == 1
 	}
 	return false
@@ -196,6 +202,7 @@ func firstWord(text string) (word, rest string) {
 	return text, ""
 }
 
+// isHost reports whether a word can be a host name. A machine without a name calls itself "(none)".
 func isHost(word string) bool {
 	return word == "(none)" || !IsNumber(word) && !strings.ContainsAny(word, ":()[]=<>*\"',/")
 }
@@ -232,6 +239,8 @@ func stripControls(text string) string {
 			return strings.Trim(b.String(), "\r ")
 		}
 		if strings.HasPrefix(after, "[") {
+			// An escape sequence ends with a character from @ to ~. The 2 below counts that character and the
+			// bracket.
 			end := strings.IndexFunc(after[1:], func(r rune) bool { return r >= '@' && r <= '~' })
 			after = after[min(len(after), end+2):]
 		}
@@ -284,7 +293,7 @@ func cutPriority(text string) string {
 	facility, rest, _ := strings.Cut(text[:min(len(text), 16)], ":") // dmesg pads both words to 6 characters
 	if level, _, found := strings.Cut(rest, ": "); found && slices.Contains(levels, strings.TrimRight(level, " ")) &&
 		(len(facility) == 6 || slices.Contains([]string{"kern", "user"}, strings.TrimRight(facility, " "))) {
-		return text[len(facility)+len(level)+3:]
+		return text[len(facility)+len(level)+3:] // 3 for the separators ":" and ": "
 	}
 	return text
 }
@@ -309,7 +318,8 @@ func cutKmsg(text string) (m Time, rest string, found bool) {
 	return Time{Uptime: time.Duration(micro) * time.Microsecond}, rest, err == nil
 }
 
-// parseSyslog reads a line of RFC 5424 after its priority: "1 TIME HOST PROGRAM PID ID [DATA] MESSAGE".
+// parseSyslog reads a line of RFC 5424 after its priority: "1 TIME HOST PROGRAM PID ID [DATA] MESSAGE". A field that
+// is "-" has no value. It reports false for any other line.
 func parseSyslog(text string) (Line, bool) {
 	if !strings.HasPrefix(text, "1 ") {
 		return Line{}, false

@@ -10,12 +10,15 @@ import (
 	"time"
 )
 
+// This file repairs what cannot be seen in a single line. It joins wrapped lines, decides which words are host names,
+// puts the lines in the order of time, and gives each machine one name.
+
 // ParseAll parses a whole log, and returns its lines, oldest first, and the hosts that wrote them. It joins lines
 // that a mail program has wrapped. For isKnown, see [Parse].
 func ParseAll(text string, isKnown func(Line) bool) (lines []Line, hosts map[string]bool) {
 	hosts = map[string]bool{}
 	daemons := map[string]bool{} // the hosts that have a log daemon
-	before := ""
+	before := ""                 // the previous line as it was written; "" after an empty line
 	for raw := range strings.Lines(text) {
 		l := Parse(raw, isKnown)
 		switch {
@@ -48,6 +51,7 @@ func (l *Line) resolveHost(daemons map[string]bool) {
 	if l.FromDaemon || hostIsPlausible || onlyProgram {
 		return
 	}
+	// Parse could not be sure. The first word is a host only if other lines of the log have that host.
 	first, rest := firstWord(l.Raw)
 	daemon, known := daemons[first]
 	switch tag, text := firstWord(rest); {
@@ -66,7 +70,8 @@ func (l *Line) resolveHost(daemons map[string]bool) {
 	}
 }
 
-// isWrapped reports whether a mail program has moved the end of this message of OCFS2 to the next line.
+// isWrapped reports whether a mail program has moved the end of l, a message of OCFS2, to the next line. raw is the
+// line before next as it was written, whose width shows whether it reached the margin.
 func (l Line) isWrapped(raw string, next Line) bool {
 	nextHasPrefix := next.At.Known() || next.FromDaemon || next.Program != ""
 	if l.Program != "" || nextHasPrefix || len(l.Text) > 300 { // 300 stops the joining after about four lines
@@ -125,6 +130,7 @@ func unifyHostNames(lines []Line, hosts map[string]bool) {
 	if len(hosts) < 2 {
 		return
 	}
+	// First remove the domain from a name that also appears without it.
 	for i, l := range lines {
 		if short, _, found := strings.Cut(l.Host, "."); found && hosts[short] {
 			if _, err := netip.ParseAddr(l.Host); err != nil {
@@ -132,6 +138,7 @@ func unifyHostNames(lines []Line, hosts map[string]bool) {
 			}
 		}
 	}
+	// Then examine each run of lines with the same host, lines[from:to], and rename it if that name was temporary.
 	previous := ""
 	for from := 0; from < len(lines); {
 		host, to := lines[from].Host, from+1
@@ -239,7 +246,8 @@ func sortByTime(lines []Line) []Line {
 	if backward > 4*forward {
 		slices.Reverse(lines)
 	}
-	// A line without a time belongs to the one before it.
+	// Sort by the clock if any line has one, and otherwise by the uptime. A line without a time stays after the line
+	// before it.
 	first := slices.IndexFunc(lines, hasClock)
 	clocks := first >= 0
 	type dated struct {
@@ -268,6 +276,7 @@ func hasClock(l Line) bool { return !l.At.Clock.IsZero() }
 // clockSince returns the time between two lines by the clock, which does not begin again with each boot.
 func clockSince(l, earlier Line) time.Duration {
 	elapsed, _ := ClockTime(l.At.Clock).Since(earlier.At)
+	// Without years, December after January is a step back into the previous year.
 	if l.At.Clock.Year() == 0 && l.At.Clock.Month() == time.December && earlier.At.Clock.Month() == time.January {
 		elapsed -= 366 * 24 * time.Hour
 	}
@@ -283,12 +292,14 @@ const startupTime = 15 * time.Second
 // joinRotated sorts the files of "cat messages messages.1", which has the newest first. It leaves a log
 // alone if its parts overlap, or if the clock was wrong from the start of a boot.
 func joinRotated(lines []Line) []Line {
+	// A part is the lines of one file, lines[from:to]. A step back by more than RotationGap begins a new part.
 	type part struct{ from, last, to int } // last is its last line with a time
 	var parts []part
 	for i, l := range lines {
 		n := len(parts) - 1
 		switch {
 		case !hasClock(l):
+			// The line stays in the present part.
 		case n >= 0 && (l.At.Clock.Year() == 0) != (lines[parts[n].last].At.Clock.Year() == 0):
 			return lines // a time without a year cannot be compared with the others
 		case n < 0 || clockSince(l, lines[parts[n].last]) < -RotationGap:

@@ -9,6 +9,9 @@ import (
 	"time"
 )
 
+// This file defines the time of a line, and reads the many formats of time stamps. Each function named cut… returns
+// the time, the text after it, and whether the text began with a time stamp.
+
 // Time is when a line was written, as far as the log says.
 type Time struct {
 	Clock  time.Time     // zero if unknown; the year is 0 if the log has none
@@ -121,8 +124,8 @@ func mayBeWeekday(word string) bool {
 	return len(word) <= len("Wednesday") && !strings.ContainsAny(word, ":0123456789")
 }
 
-// cutDate reads 2026-12-24T04:01:35.123+00:00, 2026-12-24 04:01:35, and 1766548895.123 as journalctl
-// writes it for short-unix.
+// cutDate reads 2026-12-24T04:01:35.123+00:00, 2026-12-24 04:01:35, and 1766548895.123 as journalctl writes it for
+// short-unix. first is the first word of line, and rest is the text after that word.
 func cutDate(first, rest, line string) (Time, string, bool) {
 	m := NoTime
 	if len(first) < len(time.DateOnly) || !IsNumber(first[:4]) {
@@ -171,6 +174,8 @@ func cutBracket(line string) (Time, string, bool) {
 		}
 		return m, cutCaller(rest), true
 	}
+	// The formats that are skipped: a time that ends with " 04:01", a relative time, and a difference in angle
+	// brackets.
 	minute := len(inside) > 6 && inside[len(inside)-3] == ':' && inside[len(inside)-6] == ' '
 	isRelative := IsNumber(strings.Trim(fraction, " ")) && strings.HasPrefix(whole, "+")
 	if minute || isRelative || strings.HasPrefix(inside, "< ") {
@@ -214,7 +219,7 @@ var monthNames = [12]string{
 func monthOf(word string) time.Month {
 	if len(word) == 3 {
 		if i := strings.Index("Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec ", word+" "); i >= 0 {
-			return time.Month(i/4 + 1)
+			return time.Month(i/4 + 1) // each name takes four bytes, with its space
 		}
 	}
 	word = strings.ToLower(word[strings.LastIndexByte(word, '-')+1:]) // after the file name of grep -C
@@ -233,10 +238,10 @@ func monthOf(word string) time.Month {
 // "Mo Okt  5 04:01:35", "10月 05 04:01:35" or "24 déc. 2026 04:01:35". It skips a date like 05/10/26, which
 // has two meanings.
 func cutCalendar(line string) (Time, string, bool) {
-	var year, day, names int
+	var year, day, names int // names counts the words that do not begin with a digit
 	var month time.Month
-	name := ""
-	dated := false
+	name := ""     // the last of those words, which may be the month
+	dated := false // a word has begun with a digit
 	rest := line
 	for range 6 { // the time of day must be among the first six words
 		var word string
@@ -260,6 +265,7 @@ func cutCalendar(line string) (Time, string, bool) {
 		if word == "" || strings.ContainsAny(word, ":[(<=") {
 			break
 		}
+		// unit is what follows the digits of the word. A word without digits is a name.
 		unit := strings.TrimLeft(word, "0123456789")
 		if len(unit) == len(word) {
 			name = word
@@ -272,9 +278,9 @@ func cutCalendar(line string) (Time, string, bool) {
 		n, _ := strconv.Atoi(word[:len(word)-len(unit)])
 		mayBeLineNumber := names == 0 && unit == ""
 		switch dated = true; {
-		case unit == "月" || unit == "월":
+		case unit == "月" || unit == "월": // "month" in Chinese and Japanese, and in Korean
 			month = time.Month(n)
-		case len(unit) > len("日"):
+		case len(unit) > len("日"): // longer than the sign for "day", so perhaps a whole date
 			if date, err := time.Parse("2006/01/02", word); err == nil {
 				year, month, day = date.Date()
 			}

@@ -20,6 +20,10 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
+// This file finds out what is on a disk, and whether another machine uses it. The answers decide whether init may
+// erase the disk. An OCFS2 volume shows its users in two places: the heartbeat blocks, and the slot map, which lists
+// the nodes that have mounted it.
+
 // Volume is an OCFS2 volume on the disk.
 type Volume struct {
 	UUID     string
@@ -66,6 +70,7 @@ func (m *Machine) readContent(ctx context.Context, d *Disk, disk string) (err er
 			return err
 		}
 	}
+	// An exclusive open fails with EBUSY while the disk is mounted, or another program has opened it exclusively.
 	if fd, err := unix.Open(m.path(disk), unix.O_RDONLY|unix.O_EXCL|unix.O_CLOEXEC, 0); err == nil {
 		_ = unix.Close(fd)
 	} else {
@@ -86,7 +91,7 @@ func (m *Machine) readContent(ctx context.Context, d *Disk, disk string) (err er
 		case strings.HasPrefix(s.Usage, "partition"):
 			name = "a partition table (" + s.Type + ")"
 		case strings.HasPrefix(s.Type, "ext"):
-			d.InUse = unclean(device)
+			d.InUse = ext4InUse(device)
 		case s.Usage == "raid" && s.Type != "LVM2_member":
 			d.Member = s.Type
 		}
@@ -98,7 +103,8 @@ func (m *Machine) readContent(ctx context.Context, d *Disk, disk string) (err er
 	return nil
 }
 
-// isBlank reports whether a disk has only zeros before the place of the mark, which an interrupted call may have left.
+// isBlank reports whether a disk has only zeros before markOffset. It does not read the block of the mark (mark.go),
+// because an interrupted call may have left a mark there.
 func isBlank(device *volume.Device) bool {
 	start := make([]byte, markOffset)
 	_, err := device.ReadAt(start, 0)
@@ -112,6 +118,7 @@ func (m *Machine) readVolume(ctx context.Context, d *Disk, disk string, device *
 		return
 	}
 	occupied, known := m.readSlotMap(ctx, disk)
+	// The disk has the signature of OCFS2, but this program cannot open the volume. It may still be in use.
 	if err != nil {
 		if occupied {
 			d.InUse = Unclean
@@ -122,6 +129,8 @@ func (m *Machine) readVolume(ctx context.Context, d *Disk, disk string, device *
 	}
 	nodes := m.beating(device, v)
 	switch {
+	// Owner names a RAID or a similar device whose signature is on the disk too. Only without one is the volume that
+	// of the disk itself.
 	case v.Owner == "":
 		finished := !m.unfinished(ctx, disk, device, v)
 		mayBeOccupied := !known && finished && !v.HeartbeatDevice
@@ -132,7 +141,7 @@ func (m *Machine) readVolume(ctx context.Context, d *Disk, disk string, device *
 	case occupied:
 		d.InUse = Unclean
 	case slices.Equal(d.Content, []string{"ocfs2"}):
-		// wipefs does not list the other mark. It may be a false one on a volume that is still needed.
+		// wipefs does not list the owner's signature. It may be a false one on a volume that is still needed.
 		d.Member = v.Owner
 	}
 }
@@ -140,12 +149,14 @@ func (m *Machine) readVolume(ctx context.Context, d *Disk, disk string, device *
 // Unclean describes a file system whose superblock says that it is mounted.
 const Unclean = "another machine has it mounted, or it was not unmounted cleanly"
 
-// unclean reads the superblock of ext4, which has a flag while the file system is mounted anywhere.
-func unclean(device *volume.Device) string {
+// ext4InUse returns why an ext4 file system may be in use, or "". Its superblock has the flag needs_recovery while it
+// is mounted on any machine.
+func ext4InUse(device *volume.Device) string {
 	block := make([]byte, 4096)
 	if _, err := device.ReadAt(block, 0); err != nil {
 		return ""
 	}
+	// The superblock begins at byte 1024. It has s_feature_incompat at 0x60, and s_last_mounted at 0x88.
 	super := block[1024:]
 	const needsRecovery = 0x4
 	if binary.LittleEndian.Uint32(super[0x60:])&needsRecovery == 0 {
@@ -166,9 +177,13 @@ func (m *Machine) readSlotMap(ctx context.Context, disk string) (occupied, known
 	return strings.TrimSpace(rows) != "", known
 }
 
-// unfinished reports whether mkfs.ocfs2 was interrupted: it writes the superblock early, and lost+found last.
-// Such a volume is erased, so every doubt means no. People remove lost+found, for a database for example. And
-// debugfs.ocfs2 exits with 0 when it cannot read a volume.
+// unfinished reports whether mkfs.ocfs2 was interrupted. That program writes the superblock early, and lost+found
+// last.
+//
+// An unfinished volume is erased, so the answer is false in case of doubt. A missing lost+found is not enough,
+// because people remove it, for a database for example. Nor is the exit status of debugfs.ocfs2, which is 0 even if
+// it cannot read the volume. No node may ever have written a heartbeat, and the root directory must list exactly "."
+// and "..".
 func (m *Machine) unfinished(ctx context.Context, disk string, device *volume.Device, v *volume.Volume) bool {
 	slots, err := volume.ReadSlots(device, v.Area)
 	if err != nil || slices.ContainsFunc(slots, func(s volume.Slot) bool { return s.Valid }) {
@@ -180,10 +195,11 @@ func (m *Machine) unfinished(ctx context.Context, disk string, device *volume.De
 	return err == nil && rootIsEmpty
 }
 
-// watched is the time between two readings of the heartbeats: more than two intervals.
+// watched is the time between two readings of the heartbeat blocks. It is more than two heartbeat intervals.
 const watched = 4500 * time.Millisecond
 
-// beating returns the nodes that write heartbeats to a volume now.
+// beating returns the numbers of the nodes that write heartbeats to a volume now. It returns nil if the blocks cannot
+// be read. It does not wait if all generations are 0, which means that no node has a heartbeat running.
 func (m *Machine) beating(device *volume.Device, v *volume.Volume) []int {
 	before, err := volume.ReadSlots(device, v.Area)
 	if err != nil || !slices.ContainsFunc(before, func(s volume.Slot) bool { return s.Generation != 0 }) {

@@ -16,7 +16,8 @@ import (
 // Line is a line of fstab(5).
 type Line = fstab.Line
 
-// uuidSource returns the first field of a line for a volume.
+// uuidSource returns the first field of a line for a volume: "UUID=", and the 32 digits of uuid with the usual
+// dashes.
 func uuidSource(uuid string) string {
 	id := strings.ToLower(uuid)
 	return fmt.Sprintf("UUID=%s-%s-%s-%s-%s", id[:8], id[8:12], id[12:16], id[16:20], id[20:])
@@ -105,18 +106,19 @@ func (m *Machine) holder(lines []Line, folder string) (holder *Line, rest string
 	return holder, rest
 }
 
-// binds returns the bind mounts that show folders of the given lines, directly or through another bind mount. Each comes
-// after the line that it needs.
-func (m *Machine) binds(lines, of []Line) (found []Line) {
+// binds returns the bind mounts among lines whose source is inside one of the mounts in parents, directly or through
+// another bind mount. Each comes after the line that it needs.
+func (m *Machine) binds(lines, parents []Line) (found []Line) {
+	// Repeat until a pass finds nothing new, because a bind mount may precede the one that it needs.
 	for more := true; more; {
 		more = false
 		for i, l := range lines {
 			if !l.IsBind() || slices.Contains(found, l) {
 				continue
 			}
-			// A folder can be bound onto itself.
+			// Leave out the line itself, because a folder can be bound onto itself.
 			holder, _ := m.holder(slices.Delete(slices.Clone(lines), i, i+1), l.Source)
-			if holder != nil && (slices.Contains(of, *holder) || slices.Contains(found, *holder)) {
+			if holder != nil && (slices.Contains(parents, *holder) || slices.Contains(found, *holder)) {
 				found, more = append(found, l), true
 			}
 		}

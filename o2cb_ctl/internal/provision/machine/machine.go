@@ -3,6 +3,11 @@
 // Package machine is what "o2cb_ctl init" has each machine do: report what is there, and change what
 // it is told to. It decides nothing. Each step looks at the machine and does what is missing, so it can
 // be repeated after a failure at any point. "node add" and "node remove" use the same steps.
+//
+// Each exported method of [Machine] that steps.go lists is a step: package provision calls it on any node, with a
+// question and an answer in JSON. The nodes may run different versions, so some fields are absent from the answers of
+// an older one. The table is /etc/cltab, which defines the groups (services) that the daemon clinit runs. A volume is
+// an OCFS2 file system.
 package machine
 
 import (
@@ -25,14 +30,14 @@ import (
 
 // Machine is the system on which steps run. The paths in questions and answers do not include its root.
 type Machine struct {
-	root    string
+	root    string                                         // "/", except in tests
 	execute func(*exec.Cmd) ([]byte, error)                // runs a command and returns its standard output
 	stat    func(path string, st *unix.Stat_t) error       // only root can make device nodes, so tests use files
 	service func(name, action string) ([]string, error)    // returns the command that starts or stops a service
 	admit   func(ctx context.Context, device string) error // returns why a volume must not be mounted
 	sleep   func(time.Duration)
 
-	inspect   func(device string) ([]fence.Disk, error)
+	inspect   func(device string) ([]fence.Disk, error) // reads the reservations of the disks below a device
 	clearKeys func(ctx context.Context, device string, force bool) error
 }
 
@@ -76,6 +81,7 @@ func (m *Machine) inside(path string) string {
 	return filepath.Join("/", strings.TrimPrefix(path, m.root))
 }
 
+// has reports whether a file exists on the machine.
 func (m *Machine) has(name string) bool {
 	_, err := os.Stat(m.path(name))
 	return err == nil
@@ -123,7 +129,8 @@ func (m *Machine) mounts() ([]procfs.Mount, error) { return procfs.New(m.root).H
 // autofs is the type of an automount that has not been triggered.
 const autofs = "autofs"
 
-// topMount returns the topmost mount on a folder, or nil.
+// topMount returns the topmost mount on a folder, or nil. It returns an automount only if nothing else is mounted
+// there.
 func (m *Machine) topMount(folder string) (top *procfs.Mount, err error) {
 	mounts, err := m.mounts()
 	folder = m.real(folder)

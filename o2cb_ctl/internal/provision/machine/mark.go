@@ -12,13 +12,17 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// Before init erases a disk, it proves that all nodes see the same one. One node writes a random text, the mark, into
+// one block. The others read that block, and the first node then restores its old content.
+
 // markOffset is where a disk is written to find out whether others see the same disk. mkfs.ocfs2
 // overwrites this place anyway.
 const markOffset = 1 << 20
 
 const markSize = 4096
 
-// Mark writes a text to the disk and returns what was there before.
+// Mark writes a text to the disk, and returns the old content of the block for Restore. It refuses a disk that is in
+// use.
 func (m *Machine) Mark(ctx context.Context, mark Marked) (before []byte, err error) {
 	d, err := m.lookAtUnused(ctx, mark.Disk)
 	if err != nil {
@@ -33,6 +37,7 @@ func (m *Machine) Mark(ctx context.Context, mark Marked) (before []byte, err err
 		copy(block, mark.Text)
 		return write(fd, block)
 	})
+	// EBADE is the kernel's error for a reservation conflict.
 	if errors.Is(err, unix.EBADE) {
 		err = fmt.Errorf("%w: the disk is reserved, and this machine has no key; see o2cb_ctl fence --disk %s and o2cb_ctl fence --help",
 			err, mark.Disk)
@@ -69,9 +74,10 @@ func write(fd int, block []byte) error {
 	return err
 }
 
-// withBlock reads the block of the mark past the page cache.
+// withBlock opens the disk with flags, reads the block of the mark, and passes it to do. It bypasses the page cache,
+// which would not show the write of another machine.
 func withBlock(disk string, flags int, do func(fd int, block []byte) error) error {
-	if info, err := os.Stat(disk); err != nil || !info.Mode().IsRegular() { // not every file system allows it for a file
+	if info, err := os.Stat(disk); err != nil || !info.Mode().IsRegular() { // not every file system allows O_DIRECT for a regular file
 		flags |= unix.O_DIRECT
 	}
 	fd, err := unix.Open(disk, flags|unix.O_CLOEXEC, 0)

@@ -15,11 +15,14 @@ import (
 	"github.com/o2cb-go/o2cb/internal/patience"
 )
 
+// This file tests the network before the cluster starts. All nodes listen on the cluster's port at the same time.
+// Each one sends its name to every other node, which answers "welcome".
+
 // Meeting is an attempt of all nodes to reach each other on the cluster's port.
 type Meeting struct {
-	Own    string // the name of this node
-	Others map[string]netip.Addr
-	Limit  time.Duration `json:",omitempty"` // zero means meetingTime
+	Own    string                // the name of this node
+	Others map[string]netip.Addr // the addresses of the other nodes, by name
+	Limit  time.Duration         `json:",omitempty"` // zero means meetingTime
 }
 
 // meetingTime is how long a node tries. The others start up to a few seconds later.
@@ -54,11 +57,12 @@ func (*Machine) Meet(ctx context.Context, m Meeting) (map[string]string, error) 
 	return failed, nil
 }
 
-// welcome answers until each of the others has been here.
+// welcome answers connections until it has received the names of all other nodes, or the listener is closed. others
+// is the number of those nodes.
 func welcome(listener net.Listener, others int) {
 	defer listener.Close()
-	been := map[string]bool{}
-	for len(been) < others {
+	seen := map[string]bool{}
+	for len(seen) < others {
 		c, err := listener.Accept()
 		if err != nil {
 			return
@@ -66,14 +70,14 @@ func welcome(listener net.Listener, others int) {
 		_ = c.SetDeadline(time.Now().Add(time.Second))
 		name, _ := io.ReadAll(io.LimitReader(c, 300))
 		if len(name) > 0 {
-			been[string(name)] = true
+			seen[string(name)] = true
 			_, _ = c.Write([]byte("welcome"))
 		}
 		_ = c.Close()
 	}
 }
 
-// greet connects to another node until it answers.
+// greet connects to another node until it answers. If ctx ends first, it returns the error of the last attempt.
 func greet(ctx context.Context, own string, address netip.Addr) error {
 	dialer := net.Dialer{Timeout: 2 * time.Second}
 	for {

@@ -25,16 +25,18 @@ import (
 type MountPoint struct {
 	Error   string // why it cannot be used; "": it can
 	Real    string // its path without symbolic links
-	Device  string // that is mounted there; "": none
-	Type    string // of that file system
-	Entries int    // that a mount would hide
-	Line    *Line  // in fstab
+	Device  string // the device that is mounted there; "": none
+	Type    string // the type of the mounted file system
+	Entries int    // how many files the folder has, which a mount would hide
+	Line    *Line  // its line in fstab; nil: none
 	// NoSystemd says that the x-systemd options of Line have no effect.
 	NoSystemd bool `json:",omitempty"`
 	// Fstab and FstabType repeat the source and the type of Line for callers of revision 0.
 	Fstab, FstabType string
 }
 
+// lookAtMountPoint describes a folder and its line in fstab. If there is no line yet, it also checks that fstab can
+// be written.
 func (m *Machine) lookAtMountPoint(path string) (MountPoint, error) {
 	p := MountPoint{Real: m.real(path), NoSystemd: !m.hasSystemd()}
 	mount, err := m.topMount(path)
@@ -105,6 +107,7 @@ func (m *Machine) Mount(ctx context.Context, w Mounting) error {
 	switch {
 	case mounted == nil && line.Automatic(true):
 		err = m.mount(ctx, w.Disk, line)
+	// The line is not mounted at boot, so it is not mounted now either. It only needs its folder.
 	case mounted == nil:
 		err = smallfile.MakeDirectories(m.path(w.Path))
 	case !m.isMountOf(mounted, w.Disk) || line.IsBind() && !m.sameFolder(line.Source, w.Path):
@@ -116,7 +119,7 @@ func (m *Machine) Mount(ctx context.Context, w Mounting) error {
 	if err := m.addToFstab(ctx, line); err != nil || !line.Automatic(true) {
 		return err
 	}
-	// systemd unmounts a disk that udev does not know.
+	// Check the result, because systemd unmounts a disk that udev does not know.
 	if mounted, err = m.mountedOn(w.Path); err != nil {
 		return err
 	}
@@ -135,7 +138,8 @@ func (m *Machine) sameFolder(a, b string) bool {
 	return os.SameFile(first, second) // false if one is nil
 }
 
-// chooseLine returns the line for fstab, after making sure that it leads to the disk.
+// chooseLine returns the line for fstab: the existing line of the mount point, or else that of the other node, or
+// else a new one. It fails if that line would not mount w.Disk at the next boot.
 func (m *Machine) chooseLine(ctx context.Context, w Mounting) (Line, error) {
 	lines, err := m.fstab()
 	if err != nil {
@@ -173,7 +177,8 @@ func (m *Machine) chooseLine(ctx context.Context, w Mounting) (Line, error) {
 func (m *Machine) mount(ctx context.Context, disk string, l Line) error {
 	source := l.Source
 	if !l.IsBind() {
-		// A mount replays the journals of all nodes that it takes for dead. The mount.ocfs2 of ocfs2-tools does not check that.
+		// A mount replays the journals of all nodes that it takes for dead. admit checks first that this is safe,
+		// which the mount.ocfs2 of ocfs2-tools does not do.
 		if err := m.admit(ctx, m.path(disk)); err != nil {
 			return fmt.Errorf("%s was not mounted: %w", l.Target, err)
 		}

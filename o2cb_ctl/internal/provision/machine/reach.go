@@ -16,6 +16,8 @@ import (
 	"github.com/o2cb-go/o2cb/internal/ping"
 )
 
+// This file tests from another node whether the addresses of a service can be reached.
+
 // StepTryAddresses is unknown to older machines.
 var StepTryAddresses = answer("try-addresses", (*Machine).TryAddresses)
 
@@ -29,12 +31,14 @@ type ServiceAddresses struct {
 // TryAddresses returns the addresses that do not answer this machine. For the others, it returns the ports that
 // accept no connection, as ADDRESS:PORT.
 func (m *Machine) TryAddresses(ctx context.Context, s ServiceAddresses) (silent []string, err error) {
+	// An NFS package has its addresses in its own file. New fails if s names no package.
 	if p, err := hanfs.New(s.Package, io.Discard, func(string) {}); err == nil {
 		if s.Addresses, err = p.Addresses(); err != nil {
 			return nil, err
 		}
 	}
 	for _, text := range s.Addresses {
+		// An address has the form ADDRESS[/LENGTH][@INTERFACE].
 		text, _, _ = strings.Cut(text, "@")
 		text, _, _ = strings.Cut(text, "/")
 		a, err := netip.ParseAddr(text)
@@ -55,6 +59,7 @@ func tryPorts(ctx context.Context, a netip.Addr, ports []netip.AddrPort) (closed
 	for _, port := range ports {
 		switch {
 		case port.Addr() != a:
+			// The port belongs to another address.
 		case tryPort(ctx, port) == nil:
 			anyOpen = true
 		default:

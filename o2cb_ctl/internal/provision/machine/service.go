@@ -28,11 +28,14 @@ import (
 	"github.com/o2cb-go/o2cb/internal/trust"
 )
 
+// This file has the steps of "clinit add" and "clinit remove". An obstacle is a reason why this machine could not run
+// the group.
+
 // Service says what a machine is to report about a group that is added or removed.
 type Service struct {
-	Units     []string
+	Units     []string // the systemd units of the group
 	Addresses []string // as in the setting address
-	Probe     []string // those of them that no machine may have yet
+	Probe     []string // those of the addresses that must not be in use on any machine
 	Tests     []string // commands that have to pass; see tablecmd.Command.Export
 	New       string   // the lines of the group, unless a table has it already; none of its resources may be active
 }
@@ -45,10 +48,11 @@ type ServiceFacts struct {
 	Pacemaker   bool             `json:",omitempty"` // it runs, or starts at boot
 	NoCgroups   *clinit.Obstacle `json:",omitempty"` // why the machine can run no cluster group
 	SELinux     *clinit.Obstacle `json:",omitempty"` // likewise
-	NoHeartbeat bool             `json:",omitempty"`
+	NoHeartbeat bool             `json:",omitempty"` // the cluster is online here, but no heartbeat runs
 }
 
-// LookAtService returns what a machine has of a service, and what is in its way there.
+// LookAtService describes the units and the addresses of a service on this machine, runs its tests, and returns the
+// obstacles.
 func (m *Machine) LookAtService(ctx context.Context, s Service) (f ServiceFacts, err error) {
 	for _, note := range m.untrusted(ctx) {
 		f.Obstacles = append(f.Obstacles, clinit.Obstacle{What: note.What, Fix: note.Fix})
@@ -81,6 +85,7 @@ func (m *Machine) LookAtService(ctx context.Context, s Service) (f ServiceFacts,
 	}
 	for _, test := range s.Tests {
 		if slices.ContainsFunc(trust.Files(tablecmd.Unexport(test)), func(path string) bool { return trust.Check(path) != nil }) {
+			// Do not run a test whose files are not trusted.
 			continue // the check of the table refuses it
 		}
 		if err := m.shell(ctx, test, cltab.DefaultTestTimeout); err != nil {
@@ -115,7 +120,8 @@ func (m *Machine) checkCgroups() *clinit.Obstacle {
 	mounts, err := procfs.New(m.root).Here("cgroup2")
 	types, _ := smallfile.Read(m.path("/proc/filesystems"))
 	switch {
-	case err != nil || types == "": // unknown
+	case err != nil || types == "":
+		// The state is unknown, so report no obstacle.
 	case len(mounts) > 0:
 		if target := mounts[0].Target; errors.Is(unix.Access(m.path(target), unix.W_OK), unix.EROFS) {
 			return &clinit.Obstacle{What: "clinit needs cgroup2, but " + target + " is read-only",
@@ -123,6 +129,7 @@ func (m *Machine) checkCgroups() *clinit.Obstacle {
 		}
 	case !slices.Contains(strings.Fields(types), "cgroup2"):
 		return &clinit.Obstacle{What: "clinit needs cgroup2, which its kernel lacks", Fix: "boot a kernel with CONFIG_CGROUPS"}
+	// A daemon that starts later can mount cgroup2 itself. One that runs already has not done so.
 	case m.report() != nil:
 		return &clinit.Obstacle{What: "clinit runs without cgroup2, so it starts no cluster group",
 			Fix: "restart clinit there; if it cannot mount cgroup2, its log says why"}
@@ -170,6 +177,7 @@ func (m *Machine) EditTable(ctx context.Context, e Edit) error {
 	if err != nil {
 		return err
 	}
+	// A table that has the new text already is no conflict.
 	if now.Table != e.Was && now.Table != e.To.Table {
 		return errors.New(build.TableFile + " has changed since the plan was shown")
 	}
@@ -198,6 +206,7 @@ func (m *Machine) SetLevel(ctx context.Context, l Level) (failure string, err er
 			return "", err
 		}
 	}
+	// If the group fails, the last notice is the preferred text for the failure.
 	client.Notice = func(text string) { failure = text }
 	state, err := client.Wait(ctx, l.Group, l.Level)
 	if state != clinit.Failed && state != clinit.Stuck {
@@ -212,6 +221,7 @@ func (m *Machine) LookAtDaemon(context.Context, struct{}) (*clinit.Report, error
 	return m.report(), nil
 }
 
+// report returns the status of clinit's daemon, or nil if it cannot be read.
 func (m *Machine) report() *clinit.Report {
 	r, err := clinit.ReadReport(m.client().Config)
 	if err != nil {
@@ -220,7 +230,7 @@ func (m *Machine) report() *clinit.Report {
 	return &r
 }
 
-// GroupOf returns a group of a report, which may be nil.
+// GroupOf returns the named group of a report, and whether the report has it. r may be nil.
 func GroupOf(r *clinit.Report, name string) (clinit.GroupReport, bool) {
 	if r != nil {
 		if at := slices.IndexFunc(r.Groups, func(g clinit.GroupReport) bool { return g.Name == name }); at >= 0 {
@@ -230,7 +240,9 @@ func GroupOf(r *clinit.Report, name string) (clinit.GroupReport, bool) {
 	return clinit.GroupReport{}, false
 }
 
-// AwaitHealth waits a while for the other nodes to report that they stand by for a group, and returns the last status.
+// AwaitHealth waits until the group has no problem, no node differs from this one, and another node is ready to take
+// the group over if it needs that. It returns the last status, which is nil without a daemon. The timeout after 30
+// seconds is no error.
 func (m *Machine) AwaitHealth(ctx context.Context, group string) (*clinit.Report, error) {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()

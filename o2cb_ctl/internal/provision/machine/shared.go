@@ -14,6 +14,9 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
+// This file runs on a member when a node is added. It selects the lines of the member's fstab that the new node
+// should get, and gives a reason for each mount of a volume that cannot be copied.
+
 // Shared is what a member of the cluster mounts, and so what a new node needs.
 type Shared struct {
 	Mounts  []SharedMount // in the order of mounting
@@ -40,6 +43,7 @@ func (m *Machine) Describe(ctx context.Context, cluster string) (s Shared, err e
 	if err != nil {
 		return s, err
 	}
+	// First the volumes themselves. volumes includes the skipped ones. copied[i] is the line of s.Mounts[i].
 	var volumes, copied []Line
 	for _, l := range lines {
 		if l.IsBind() {
@@ -62,6 +66,7 @@ func (m *Machine) Describe(ctx context.Context, cluster string) (s Shared, err e
 			copied = append(copied, l)
 		}
 	}
+	// Then the bind mounts of their folders. holder is the line whose mount contains the source folder.
 	for _, l := range m.binds(lines, volumes) {
 		others := slices.DeleteFunc(slices.Clone(lines), func(other Line) bool { return other == l })
 		holder, rest := m.holder(others, l.Source)
@@ -161,12 +166,14 @@ func (m *Machine) describeVolume(ctx context.Context, cluster string, l Line) (_
 	return &SharedMount{Line: l, Disk: disk, UUID: v.UUID, Slots: v.MaxSlots}, "", nil
 }
 
-// belongs reports whether the nodes of a cluster can share a volume.
+// belongs reports whether the nodes of a cluster can share a volume. A volume without a cluster name suits any O2CB
+// cluster.
 func belongs(v *volume.Volume, cluster string) bool {
 	return v.Stack == "o2cb" && (v.ClusterName == "" || v.ClusterName == cluster)
 }
 
-// describeRest adds the mounts of volumes that fstab lacks, and the lines that cover a folder of a volume.
+// describeRest adds two kinds of mounts to s.Skipped: lines that mount another file system over a folder of a copied
+// volume, and mounted volumes that have no line in fstab.
 func (m *Machine) describeRest(s *Shared, lines, copied []Line) error {
 	for _, l := range lines {
 		if holder, _ := m.holder(copied, l.Target); holder != nil && !slices.Contains(copied, l) {

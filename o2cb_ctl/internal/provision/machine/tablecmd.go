@@ -18,12 +18,16 @@ import (
 	"github.com/o2cb-go/o2cb/internal/tablecmd"
 )
 
+// This file runs the commands of a table with the variables and the umask of clinit's daemon. A command that works in
+// the administrator's login may fail in the daemon.
+
 // shell runs a command of a table as clinit's daemon would. The script is a result of tablecmd.Command.Export.
 func (m *Machine) shell(ctx context.Context, script string, limit time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	environment, umask := m.daemonEnvironment(ctx)
 	out, err := tablecmd.Command{Text: "umask " + umask + "; " + script}.Cmd(ctx, environment).CombinedOutput()
+	// ErrWaitDelay means that the command has succeeded, and has left a process behind that keeps its output open.
 	if err == nil || errors.Is(err, exec.ErrWaitDelay) {
 		return nil
 	}

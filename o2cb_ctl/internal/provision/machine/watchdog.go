@@ -20,7 +20,11 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 )
 
-// WatchdogPrice is what an administrator has to know about watchdog fencing with a timeout in seconds.
+// This file checks whether a machine can use watchdog fencing, with which a node resets itself soon after it has lost
+// both its disks and the network. That needs storage fencing, the kernel's software watchdog (softdog), and disks
+// that no node of the cluster serves.
+
+// WatchdogPrice returns the warning about the risks of watchdog fencing, for a timeout in seconds.
 func WatchdogPrice(timeout int) string {
 	return fmt.Sprintf("A node resets itself if it loses its disks and the network together, or is paused, for about %d seconds.\n"+
 		"If one switch carries both, its outage resets all nodes.", timeout-1)
@@ -28,7 +32,7 @@ func WatchdogPrice(timeout int) string {
 
 // Watchdog is the setting of watchdog fencing on a machine, and what it depends on.
 type Watchdog struct {
-	Timeout   int // 0: off
+	Timeout   int // in seconds; 0: off
 	NoSoftdog bool
 	Disks     []WatchdogDisk
 }
@@ -36,12 +40,13 @@ type Watchdog struct {
 // WatchdogDisk is a disk that the machine uses, or is about to use.
 type WatchdogDisk struct {
 	Name        string
-	Unsupported string // why it cannot be reserved
-	Servers     []netip.Addr
-	ServedHere  bool
+	Unsupported string       // why it cannot be reserved
+	Servers     []netip.Addr // the addresses of the machines that serve it over the network
+	ServedHere  bool         // one of Servers is this machine
 }
 
-// LookAtWatchdog reads no disk. It takes the disks in use from the service o2cb-fence, which repeats all checks while it runs.
+// LookAtWatchdog returns the state of watchdog fencing without reading any disk. It takes the disks in use from the
+// report of the service o2cb-fence, which repeats all checks while it runs.
 func LookAtWatchdog(root string) *Watchdog {
 	report, w := fence.Status(root), &Watchdog{NoSoftdog: lacksSoftdog(root)}
 	if report.Watchdog != nil {
@@ -118,13 +123,14 @@ func (w *Watchdog) Obstacles(f Fencing, nodes map[string][]netip.Addr) (all []No
 // WatchdogDiskFix is the advice for a disk that storage fencing cannot protect.
 const WatchdogDiskFix = "use a disk with reservations, or leave out --watchdog-fencing"
 
-// independentAddresses returns the local addresses whose network can fail without the device. A virtual machine has
-// none, because its adapters do not show the real paths. Neither has a machine that may be virtual.
+// independentAddresses returns the local addresses whose network the device does not use. It returns nil on a machine
+// that is or may be virtual, because virtual adapters do not show the real paths.
 func (m *Machine) independentAddresses(ctx context.Context, device string) []netip.Addr {
 	all := slices.DeleteFunc(addresses(), func(a netip.Addr) bool { return !diskserver.Avoids(m.root, device, a) })
 	if len(all) == 0 {
 		return nil
 	}
+	// systemd-detect-virt exits with 1 on a real machine.
 	exit, is := errors.AsType[*exec.ExitError](m.run(ctx, "systemd-detect-virt", "--quiet"))
 	if !is || exit.ExitCode() != 1 {
 		return nil

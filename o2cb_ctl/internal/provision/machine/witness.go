@@ -18,6 +18,9 @@ import (
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 )
 
+// clinit's witness pings a third address, the known connection, to decide which of two nodes survives a split of the
+// network. This file finds gateways that can serve as that address, and starts the witness.
+
 // EmptyTable is the cltab of a cluster that runs clinit only for its witness. The service does not start without a table.
 const EmptyTable = "# The groups of clinit: see cltab(5). The daemon also watches the known connections, so keep this file.\n"
 
@@ -39,6 +42,7 @@ func gatewaysOf(routes, link string) (gateways []netip.Addr) {
 		if len(fields) <= gatewayField || fields[linkField] != link {
 			continue
 		}
+		// The kernel prints the address as a hexadecimal number in the machine's byte order.
 		number, err := strconv.ParseUint(fields[gatewayField], 16, 32)
 		gateway, _ := netip.AddrFromSlice(binary.NativeEndian.AppendUint32(nil, uint32(number)))
 		if err == nil && !gateway.IsUnspecified() && !slices.Contains(gateways, gateway) {

@@ -11,7 +11,8 @@ import (
 	"github.com/o2cb-go/o2cb/internal/tablecmd"
 )
 
-// Commands returns the shell commands in the lines of a service.
+// Commands returns the shell commands in the lines of a service. It leaves out systemd units and the programs that
+// are built into clinit.
 func Commands(lines []string) (all []tablecmd.Command) {
 	table, _ := cltab.Parse(cltab.DefaultPath, strings.Join(lines, "\n")) // the check of the whole table reports errors
 	for _, l := range table.Lines {

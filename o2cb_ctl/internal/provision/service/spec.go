@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // Package service turns the options of "clinit add" into lines of cltab(5), and edits the text of a table.
+//
+// A service becomes one group of the table, which has two kinds of lines. GROUP:TAG:LEVELS:MODE:COMMAND runs a
+// command, and the tag is the name of that line. :::NAME:VALUE is a setting.
 package service
 
 import (
@@ -23,8 +26,8 @@ import (
 // Option is a flag of "clinit add" without its dashes, and the flag's value.
 type Option struct{ Name, Value string }
 
-// trimmed returns the value without the blanks around it. A final blank after a backslash belongs to the last
-// word. It gets quotes instead, because the table's parser trims lines too.
+// trimmed returns the value without the blanks around it. A final blank that is escaped by a backslash belongs to the
+// last word. That blank is put in quotes instead, because the table's parser trims lines too.
 func (o Option) trimmed() string {
 	value := strings.TrimSpace(o.Value)
 	_, blanks, _ := strings.Cut(o.Value, value)
@@ -58,13 +61,16 @@ func (s Spec) Has(names ...string) bool {
 }
 
 var (
-	validName    = lazy.Regexp(`^[\pL\pN_][\pL\pM\pN_.-]*$`)
-	unitSuffix   = lazy.Regexp(`\.(service|socket|target|timer|path|mount|automount|swap|slice|scope|device)$`)
-	portCheck    = lazy.Regexp(`^((?:--\S+\s+)*tcp:)(\d+)$`)
+	validName  = lazy.Regexp(`^[\pL\pN_][\pL\pM\pN_.-]*$`)
+	unitSuffix = lazy.Regexp(`\.(service|socket|target|timer|path|mount|automount|swap|slice|scope|device)$`)
+	// portCheck matches "[OPTIONS] tcp:PORT". Its groups are the text before the port, and the port.
+	portCheck = lazy.Regexp(`^((?:--\S+\s+)*tcp:)(\d+)$`)
+	// bracketCheck matches a check with an IPv6 address in brackets; see withZone for its groups.
 	bracketCheck = lazy.Regexp(`^((?:--\S+\s+)*(tcp|https?):[^\s[]*\[)([^]]+)(].*)$`)
-	agentParts   = lazy.Regexp(`^((?:-\S+\s+)*)(?:ocf::?)?(\S+:)?(\S*)(.*)$`)
-	unitClass    = lazy.Regexp(`^(?:systemd|service|lsb):`) // as Pacemaker names a unit
-	notInTag     = lazy.Regexp(`[^\pL\pN_.@-]+`)
+	// agentParts splits "[OPTIONS] [ocf:][PROVIDER:]TYPE [PARAMETERS]" into four groups.
+	agentParts = lazy.Regexp(`^((?:-\S+\s+)*)(?:ocf::?)?(\S+:)?(\S*)(.*)$`)
+	unitClass  = lazy.Regexp(`^(?:systemd|service|lsb):`) // as Pacemaker names a unit
+	notInTag   = lazy.Regexp(`[^\pL\pN_.@-]+`)
 )
 
 // Lines returns the lines of the table. The table's parser finds the errors that Lines does not.
@@ -90,8 +96,8 @@ func (s Spec) Lines() ([]string, error) {
 	return lines, checkSyntax(lines)
 }
 
-// atAddress makes the check tcp:PORT ask the service's address. In a table it asks 127.0.0.1, where a server also answers
-// if no client can reach it.
+// atAddress rewrites the check tcp:PORT so that it connects to the service's first address. Unchanged, it would
+// connect to 127.0.0.1, where a server answers even if no client can reach it.
 func (s Spec) atAddress(check string) string {
 	match := portCheck().FindStringSubmatch(check)
 	addresses := s.Values("address")
@@ -131,6 +137,7 @@ func hostOf(address string) string {
 	return address[:strings.IndexAny(address+"/", "/@")]
 }
 
+// check returns an error for an invalid name, an invalid value, or options that contradict each other.
 func (s Spec) check() error {
 	const maxName = 23
 	if !validName().MatchString(s.Name) || len(s.Name) > maxName {
@@ -170,7 +177,8 @@ type writer struct {
 	tags            map[string]bool // in use
 }
 
-// line adds a line. Its tag is made of the first word of name. Every user sees the tag, so a variable is not used.
+// line adds a command line. Its tag is the first word of name, with a number if that tag is in use. If the word
+// assigns a variable, the tag is "command": every user can see tags, and the value may be secret.
 func (w *writer) line(name, levels, mode, command string) {
 	word, _, _ := strings.Cut(name, " ")
 	base := notInTag().ReplaceAllString(path.Base(word), "")
@@ -185,12 +193,14 @@ func (w *writer) line(name, levels, mode, command string) {
 	w.lines = append(w.lines, strings.Join([]string{w.group, tag, levels, mode, command}, ":"))
 }
 
+// option adds the lines for one option. An option without a case of its own becomes a setting with the same name.
 func (w *writer) option(name, value string) error {
 	if class := unitClass().FindString(value); class != "" && (name == "unit" || name == "agent") {
 		name, value = "unit", value[len(class):]
 	}
 	switch name {
 	case "guest":
+		// Lines writes the guest as the first line of the group.
 	case "unit":
 		if strings.ContainsAny(value, " ,/") {
 			return fmt.Errorf("--unit %s: write the name of one unit, and repeat --unit for the next", value)

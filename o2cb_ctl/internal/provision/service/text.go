@@ -8,7 +8,8 @@ import (
 	"strings"
 )
 
-// heading begins a new table. It also remains of a table that has lost its last line, because an empty file is never copied.
+// heading is the first line of a new table. It also replaces a table that has lost its last line, because an empty
+// file is never copied to other nodes.
 const heading = "# The groups of clinit: see cltab(5). After an edit, type clbuild.\n"
 
 // Split returns the lines of a table that belong to a group, and the table without them. Comments and all other lines
@@ -40,13 +41,14 @@ func without(line, group string) (kept string, belongs bool) {
 		return line, false
 	}
 	name, value, _ := strings.Cut(setting, ":")
-	least := 1 // groups that the list needs
+	minGroups := 1 // a setting with fewer remaining groups is removed
 	switch strings.ToLower(strings.TrimSpace(name)) {
-	case "socket", "clstat", "log", "hook":
+	case "socket", "clstat", "log", "hook": // these settings name no group
 		return line, false
 	case "conflicts":
-		least = 2
+		minGroups = 2
 	case "cluster", "service":
+		// The whole value is a list of groups.
 	default: // GROUP=VALUE or GROUP/TAG=VALUE
 		value, _, _ = strings.Cut(value, "=")
 		value, _, _ = strings.Cut(value, "/")
@@ -56,7 +58,7 @@ func without(line, group string) (kept string, belongs bool) {
 	switch {
 	case len(others) == len(groups):
 		return line, false
-	case len(others) < least:
+	case len(others) < minGroups:
 		return "", true
 	}
 	at := strings.Index(line, ":::") + len(":::"+name+":")
@@ -81,8 +83,8 @@ func Entries(table string) (all []string) {
 	return all
 }
 
-// Missing returns the wanted lines that a group still lacks. A group that exists can only get further settings, and only
-// if it has no other lines. Otherwise ok is false.
+// Missing returns the wanted lines that are not among own, the present lines of a group. ok reports whether they may
+// be appended. An existing group may only gain settings, and only if all its present lines are wanted.
 func Missing(own, wanted []string) (missing []string, ok bool) {
 	missing = slices.DeleteFunc(slices.Clone(wanted), func(line string) bool { return slices.Contains(own, line) })
 	if len(own) == 0 || len(missing) == 0 {
