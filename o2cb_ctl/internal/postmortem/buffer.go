@@ -16,13 +16,19 @@ import (
 
 const enlargeBuffers = "Enlarge the send buffers on each node: o2cb_ctl doctor prints the command. This is fault 21 in kernel-faults.md."
 
+// The results of a failed send, as the kernel prints them.
+const (
+	sendInterrupted = "-512" // ERESTARTSYS
+	sendDenied      = "-13"  // EACCES
+)
+
 // suggestsFullBuffer reports whether a full send buffer can have caused an end at that time.
 func (b *boot) suggestsFullBuffer(v *Verdict, at logline.Time) bool {
 	if v.Cause == Disk {
 		return !v.ioErrors && !v.peersClosed && b.heartbeatStoppedAtDeath(at, v.silence)
 	}
 	// A signal (ERESTARTSYS) can interrupt a send only while it waits for the buffer.
-	return b.crashedAfterSend(v, at, "-512")
+	return b.crashedAfterSend(v, at, sendInterrupted)
 }
 
 // crashedAfterSend reports whether the cluster stack crashed right after a send had failed. result is the negative

@@ -131,22 +131,7 @@ func (v *Verdict) describe() {
 	case Watchdog:
 		v.describeWatchdog(name, at)
 	case Reboot:
-		v.Summary = fmt.Sprintf("%s was shut down cleanly%s. Nothing failed", name, at)
-		if v.nextJournalIsUnclean() {
-			v.Summary = fmt.Sprintf("%s was shut down cleanly%s. But the next boot found the journal damaged, so the log may lack a short boot and its end", name, at)
-		}
-		seriousWarning := v.lastWarning != nil && v.lastWarning.severity() > secondary
-		// A warning about the network does not count, because a shutdown stops the network.
-		if v.hasEarlierProblems || (seriousWarning && v.lastWarning.entry.Kind != catalog.Network) {
-			v.Summary = fmt.Sprintf("%s was shut down cleanly%s. It had logged trouble before", name, at)
-		}
-		if v.clusterBusy {
-			v.Summary = fmt.Sprintf("%s was shut down%s. It could not stop its heartbeat, so it shortened the shutdown to protect the other nodes", name, at)
-			v.Fix = "Before the next shutdown, release what keeps the volumes busy: o2cb_ctl offline --force --dry-run names it."
-		}
-		if v.unreachable {
-			v.Summary = fmt.Sprintf("%s left the cluster cleanly%s. The other nodes saw nothing fail", name, at)
-		}
+		v.describeReboot(name, at)
 	case Forced:
 		v.Summary = fmt.Sprintf("%s was restarted or switched off by a person or a program%s. The log does not show a clean shutdown before it", name, at)
 		v.Fix = "Look for reboot -f, for Alt+SysRq+B and for clinit at that time: read the end of that boot's log, and /var/lib/clinit/verdict."
@@ -167,6 +152,26 @@ func (v *Verdict) describe() {
 		v.describePrecursor()
 	}
 	v.Summary += "."
+}
+
+// describeReboot describes a shutdown. If several summaries apply, the last one wins.
+func (v *Verdict) describeReboot(name, at string) {
+	v.Summary = fmt.Sprintf("%s was shut down cleanly%s. Nothing failed", name, at)
+	if v.nextJournalIsUnclean() {
+		v.Summary = fmt.Sprintf("%s was shut down cleanly%s. But the next boot found the journal damaged, so the log may lack a short boot and its end", name, at)
+	}
+	seriousWarning := v.lastWarning != nil && v.lastWarning.severity() > secondary
+	// A warning about the network does not count, because a shutdown stops the network.
+	if v.hasEarlierProblems || (seriousWarning && v.lastWarning.entry.Kind != catalog.Network) {
+		v.Summary = fmt.Sprintf("%s was shut down cleanly%s. It had logged trouble before", name, at)
+	}
+	if v.clusterBusy {
+		v.Summary = fmt.Sprintf("%s was shut down%s. It could not stop its heartbeat, so it shortened the shutdown to protect the other nodes", name, at)
+		v.Fix = "Before the next shutdown, release what keeps the volumes busy: o2cb_ctl offline --force --dry-run names it."
+	}
+	if v.unreachable {
+		v.Summary = fmt.Sprintf("%s left the cluster cleanly%s. The other nodes saw nothing fail", name, at)
+	}
 }
 
 // diskText says how the heartbeat disk failed, as the end of a sentence.

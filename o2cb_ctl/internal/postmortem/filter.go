@@ -160,12 +160,14 @@ func (s *logFilter) segmentOf(l logline.Line, e event) int {
 	}
 	sinceEnd, _ := l.At.Since(h.ended)
 	elapsed, _ := l.At.Since(h.last)
+	uptimeRestarted := l.At.Uptime >= 0 && h.uptime > l.At.Uptime+endGrace
+	beginsOlderFile := elapsed < -logline.RotationGap
 	switch {
 	case l.BootMarker() != 0 && l.Host == "" && len(s.hosts) <= 8: // a line of journalctl itself, which starts a boot on all hosts
 		for _, h := range s.hosts {
 			*h = segment{number: s.count, last: h.last, ended: logline.NoTime}
 		}
-	case l.BootMarker() != 0, l.At.Uptime >= 0 && h.uptime > l.At.Uptime+endGrace, sinceEnd > endGrace, elapsed < -logline.RotationGap:
+	case l.BootMarker() != 0, uptimeRestarted, sinceEnd > endGrace, beginsOlderFile:
 		*h = segment{number: s.count, last: h.last, ended: logline.NoTime}
 	}
 	if endsBoot(e.kind) {

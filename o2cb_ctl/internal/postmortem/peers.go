@@ -61,7 +61,8 @@ func (v *Verdict) AddPeerLogs(logs []NodeLog, number string) {
 				continue
 			}
 			// Once a lost connection is on record, count this peer among those that the node did not answer.
-			if !(s.idleAt.IsZero() && s.quorumDecidedAt.IsZero()) && !slices.Contains(s.lostBy, log.Node) {
+			fellSilent := !s.idleAt.IsZero() || !s.quorumDecidedAt.IsZero()
+			if fellSilent && !slices.Contains(s.lostBy, log.Node) {
 				s.lostBy = append(s.lostBy, log.Node)
 			}
 			_, text := logline.CutSource(l.Text)

@@ -276,33 +276,7 @@ func (c *convergence) divide(found *problems) (m *members, added []*node) {
 	var existing *cluster.Cluster
 	m.file, existing = c.configured(m.own)
 	all := slices.Concat(c.nodes, c.r.absent)
-	for _, n := range all {
-		n.number = -1 // not in the existing cluster, unless the loop below finds it there
-	}
-	isUnknown := func(n *node) bool {
-		return !slices.ContainsFunc(existing.Nodes, func(member cluster.Node) bool {
-			return strings.EqualFold(member.Name, n.name)
-		})
-	}
-	for _, member := range existing.Nodes {
-		i := find(all, member.Name)
-		// The caller may know an absent node only by another name. That is harmless, because nothing changes without it.
-		if at := slices.IndexFunc(c.r.absent, isUnknown); i < 0 && at >= 0 {
-			i = len(c.nodes) + at
-			all[i].name, all[i].address = member.Name, member.Address
-		}
-		if i < 0 {
-			found.add(member.Name, "is in the cluster "+c.r.cluster+", but not in the list of nodes",
-				"add it to the list; or, to remove it, type on another node: o2cb_ctl node remove "+member.Name)
-			continue
-		}
-		n := all[i]
-		if n.address.IsValid() && n.address != member.Address {
-			found.add(n.name, fmt.Sprintf("has the address %s in the cluster, not %s", member.Address, n.address),
-				"use that address, or remove the node and add it again")
-		}
-		n.number, n.address = member.Number, member.Address
-	}
+	c.matchMembers(existing, all, found)
 	for _, n := range c.r.absent {
 		n.facts.Online = []string{c.r.cluster} // so its heartbeats are expected
 	}
@@ -341,6 +315,39 @@ func (c *convergence) divide(found *problems) (m *members, added []*node) {
 		}
 	}
 	return m, nil
+}
+
+// matchMembers gives each desired node the number and the address that it has in the existing cluster. A node that is
+// not in that cluster gets the number -1. all has c.nodes, followed by the absent nodes. A member that is not among
+// them, or has another address, is a problem.
+func (c *convergence) matchMembers(existing *cluster.Cluster, all []*node, found *problems) {
+	for _, n := range all {
+		n.number = -1 // not in the existing cluster, unless the loop below finds it there
+	}
+	isUnknown := func(n *node) bool {
+		return !slices.ContainsFunc(existing.Nodes, func(member cluster.Node) bool {
+			return strings.EqualFold(member.Name, n.name)
+		})
+	}
+	for _, member := range existing.Nodes {
+		i := find(all, member.Name)
+		// The caller may know an absent node only by another name. That is harmless, because nothing changes without it.
+		if at := slices.IndexFunc(c.r.absent, isUnknown); i < 0 && at >= 0 {
+			i = len(c.nodes) + at
+			all[i].name, all[i].address = member.Name, member.Address
+		}
+		if i < 0 {
+			found.add(member.Name, "is in the cluster "+c.r.cluster+", but not in the list of nodes",
+				"add it to the list; or, to remove it, type on another node: o2cb_ctl node remove "+member.Name)
+			continue
+		}
+		n := all[i]
+		if n.address.IsValid() && n.address != member.Address {
+			found.add(n.name, fmt.Sprintf("has the address %s in the cluster, not %s", member.Address, n.address),
+				"use that address, or remove the node and add it again")
+		}
+		n.number, n.address = member.Number, member.Address
+	}
 }
 
 // checkFiles adds a problem for each error in the desired table or fence files.
