@@ -61,12 +61,12 @@ func Serve(socket *net.UnixListener, log logrus.FieldLogger, converse func(*net.
 		}
 		if err != nil {
 			failures.Report(log.Errorf, "accept a client", err)
-			time.Sleep(time.Second) // out of descriptors
+			time.Sleep(time.Second) // for example, the process has no descriptors left
 			continue
 		}
 		clients.Go(func() {
 			defer conn.Close()
-			if Trusted(conn) { // else it came before the socket had its mode
+			if Trusted(conn) { // another user may have connected before Listen has set the mode
 				converse(conn)
 			}
 		})
@@ -91,6 +91,7 @@ func Trusted(conn *net.UnixConn) bool {
 
 // Ask sends a request and reads its answer. If ctx ends first, it returns the context's cause.
 func Ask(ctx context.Context, conn net.Conn, request, answer any) error {
+	// A deadline in the past interrupts the pending read or write.
 	defer context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Unix(1, 0)) })()
 	err := json.NewEncoder(conn).Encode(request)
 	if err == nil {

@@ -17,8 +17,8 @@ func Is(err error) bool {
 	return errors.Is(err, unix.ENOSPC) || errors.Is(err, unix.EDQUOT) || errors.Is(err, unix.EROFS)
 }
 
-// At reports whether the file system of a path has almost no bytes or no inodes left. A little room comes and goes
-// as programs replace their files, so it does not count.
+// At reports whether the file system of a path has almost no bytes or no inodes left. A little free space does not
+// count, because it comes and goes as programs replace their files.
 func At(path string) bool {
 	var s unix.Statfs_t
 	if unix.Statfs(path, &s) != nil {

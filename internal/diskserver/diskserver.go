@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package diskserver finds the machines that serve a block device, and the way to them. It reads only sysfs and /run,
-// so it never waits for a disk or a name server. A device has the kernel's name, and root is usually "/".
+// Package diskserver finds the machines that serve a block device, and the network adapters that lead to them. It
+// reads only sysfs and /run, so it never waits for a disk or a name server.
+//
+// A device is given by the kernel's name, such as sdb1. root is the directory that stands for /. clnbd is this
+// project's server and client for network block devices.
 package diskserver
 
 import (
@@ -40,6 +43,7 @@ func Local(a netip.Addr) bool {
 // uses Fibre Channel, SAS or other adapters.
 func Avoids(root, device string, local netip.Addr) bool {
 	all, used := paths(root, device), adapters(root, interfaceOf(local))
+	// When in doubt, assume that the route to a server shares an adapter with the local address.
 	isShared := func(server netip.Addr) bool {
 		other := adapters(root, interfaceOf(sourceFor(server)))
 		isUsed := func(name string) bool { return slices.Contains(used, name) }
@@ -56,9 +60,10 @@ type path struct {
 	cabled  bool // Fibre Channel or SAS
 }
 
-// paths returns at least one path.
+// paths returns the connections below a device. There is at least one, which may be unknown.
 func paths(root, device string) (all []path) {
 	d := blockdev.ByName(root, device).Disk()
+	// A stacked device, such as a multipath map or a RAID, has the paths of all its members.
 	for _, below := range d.Slaves() {
 		all = append(all, paths(root, below.Name())...)
 	}
@@ -84,6 +89,8 @@ func paths(root, device string) (all []path) {
 	if len(all) > 0 {
 		return all
 	}
+	// What remains is a SCSI disk. Its path in sysfs shows Fibre Channel (rport), SAS (end_device) or a local
+	// target.
 	p := path{cabled: strings.Contains(folder, "/rport-") || strings.Contains(folder, "/end_device-")}
 	if strings.Contains(folder, "/tcm_loop_") {
 		p.servers = parse(loopback)
@@ -141,8 +148,9 @@ var readings sync.Map
 // readLimit is how long the first caller waits for an attribute. Later callers do not wait.
 const readLimit = 250 * time.Millisecond
 
-// readOnce reads an attribute for which the driver looks at its socket. That takes a lock of the error recovery, and some
-// kernels crash if the socket is closed meanwhile. So the value is kept for as long as the file exists.
+// readOnce reads an attribute for which the driver looks at its socket. That takes a lock of the error recovery,
+// and some kernels crash if the socket is closed meanwhile. So readOnce caches the value for as long as the file
+// exists. It returns "" if the read has failed or is still pending.
 func readOnce(name string) string {
 	file, err := os.Stat(name)
 	if err != nil {
@@ -173,6 +181,7 @@ func readOnce(name string) string {
 	}
 }
 
+// contains reports whether a is one of the addresses of some interfaces.
 func contains(all []net.Addr, a netip.Addr) bool {
 	return slices.ContainsFunc(all, func(one net.Addr) bool {
 		prefix, err := netip.ParsePrefix(one.String())

@@ -12,14 +12,19 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A program that reads the file of a lease leaves the shared level cached on its node. The kernel then refuses
-// the candidates of all other nodes. The marks in this file tell o2cb_ctl where that has happened, and where it may have.
+// A program that reads the file of a lease, such as a backup, leaves a shared lock cached on its node. The kernel
+// then refuses the lease to the candidates of all other nodes.
+//
+// This file leaves two signs for o2cb_ctl. A BlockedTag shows where that has happened. MarkRefused shows where it
+// may have happened.
 
-// refusedTime is the modification time, in seconds, of a lease that this node was refused. Nothing else tells that file
-// from a lock's. Unlike a mode, it is neither set nor cleared by a chmod, and dlmfs never changes it.
+// refusedTime is the modification time, in seconds since 1970, that marks the file of a lease that was refused to
+// this node. Nothing else distinguishes that file from the file of an ordinary lock. A time is used and not a mode,
+// because a chmod neither sets nor clears it, and dlmfs never changes it.
 const refusedTime = 1
 
-// MarkRefused sets refusedTime. That fails for the file of another user, who has then set it.
+// MarkRefused gives the file of a lease in the open directory dir the time refusedTime. It ignores errors: the call
+// fails for the file of another user, but that user has then set the time.
 func MarkRefused(dir int, lease string) {
 	_ = unix.UtimesNanoAt(dir, lease, []unix.Timespec{{Sec: refusedTime}, {Sec: refusedTime}}, unix.AT_SYMLINK_NOFOLLOW)
 }
@@ -40,15 +45,16 @@ func RefusedLeases(domain string) (leases []string, err error) {
 }
 
 const (
-	// blockedPrefix makes a tag look like a gate, as queuePrefix does.
+	// blockedPrefix makes a tag look like a gate, so that every version of o2cb_ctl hides it.
 	blockedPrefix = longGatePrefix + "R"
 
-	// BlockedTagLifetime is how long a BlockedTag counts. Its candidate renews it, but may end at any time.
+	// BlockedTagLifetime is how long a BlockedTag is valid. Its candidate renews it, but may end at any time.
 	BlockedTagLifetime = time.Minute
 )
 
-// BlockedTag returns the name of a file by which a candidate says that a lease has no owner, and is still
-// refused. It contains the lease's name, or its beginning and a hash.
+// BlockedTag returns the name of the file that a candidate creates if a lease has no owner, and is refused all the
+// same. The name contains the lease's name. If that is too long, it has its beginning, a tilde and four digits of a
+// hash.
 func BlockedTag(lease string) string {
 	tag := blockedPrefix + lease
 	if len(tag) <= MaxName {

@@ -23,7 +23,7 @@ func List(domain string, progress func() error) (names []string, err error) {
 	if err != nil {
 		return nil, &fs.PathError{Op: "open", Path: domain, Err: err}
 	}
-	defer unix.Close(dir) // the last close of a removed domain blocks, so Close does not fit
+	defer unix.Close(dir) // not this package's Close: the last close of a removed domain blocks
 	buffer := make([]byte, 32<<10)
 	for {
 		n := 0
@@ -40,7 +40,8 @@ func List(domain string, progress func() error) (names []string, err error) {
 // allNames is List without a way to stop it.
 func allNames(domain string) ([]string, error) { return List(domain, func() error { return nil }) }
 
-// ValueLocks returns the locks of a domain that can have a value. dlmfs lists the newest first.
+// ValueLocks returns the locks of a domain that can have a value, newest first. It omits gates and other helper
+// locks.
 func ValueLocks(domain string) ([]string, error) {
 	names, err := allNames(domain)
 	isHelper := func(name string) bool { return name[0] == '.' }

@@ -14,11 +14,13 @@ import (
 	"github.com/o2cb-go/o2cb/internal/linux"
 )
 
-// A mark is a read lock on one byte of a domain's directory. Processes that share nothing but dlmfs
-// keep their requests apart with marks: see libo2dlm/internal/claim. All versions must agree on this layout.
+// A mark is a read lock on one byte of a domain's directory. Processes that share nothing but dlmfs, such as those
+// of different containers, keep their requests apart with marks: see libo2dlm/internal/claim. All versions must
+// agree on this layout.
 //
-// The offsets are divided into slots. Slot 0 is about the whole domain, and each other slot is about one
-// lock. A slot has one field for each kind of mark, and a field has one byte for each claim file.
+// The offsets are divided into slots. Slot 0 is about the whole domain, and each other slot is about one lock. A
+// slot has one field for each kind of mark. A field has one byte for each claim file, which stands for the
+// processes that share one ClaimDir.
 const (
 	FieldSize int64 = 1 << 24
 	SlotSize        = 8 * FieldSize
@@ -37,8 +39,9 @@ const (
 var ErrNotAdmitted = errors.New("a stopped process or a paused container of this node blocks the domain; " +
 	"resume it, and share " + ClaimDir + " with all containers")
 
-// FindMark returns the range of a mark that another open of the directory has between the offsets
-// from and to. If the kernel does not answer, the whole range counts as marked.
+// FindMark returns the range of one mark between the offsets from and to. It ignores the marks that were set
+// through dir itself. If the kernel does not answer, or reports a lock without an end, the whole range counts as
+// marked.
 func FindMark(dir int, from, to int64) (start, end int64, found bool) {
 	if from >= to {
 		return 0, 0, false
@@ -56,6 +59,7 @@ func hasRequest(dir int, from, to int64) bool {
 	if !found {
 		return false
 	}
+	// The kernel reports an arbitrary mark of the range. If that is in another field, search on both sides of it.
 	return start%SlotSize < UseField || hasRequest(dir, from, start) || hasRequest(dir, end, to)
 }
 
@@ -70,6 +74,7 @@ func excludeRequests(domain string) (release func(), err error) {
 		return nil, &fs.PathError{Op: "open", Path: domain, Err: err}
 	}
 	release = func() { _ = Close(dir) }
+	// A lock with the length 0 covers all offsets.
 	if err := unix.FcntlFlock(uintptr(dir), linux.F_OFD_SETLK, &unix.Flock_t{Type: unix.F_RDLCK}); err != nil {
 		release()
 		return nil, &fs.PathError{Op: "fcntl", Path: domain, Err: err}

@@ -7,11 +7,12 @@ import (
 	"strings"
 )
 
-// passOnPrefix makes a tag look like a gate, as queuePrefix does.
+// passOnPrefix makes a tag look like a gate, so that every version of o2cb_ctl hides it.
 const passOnPrefix = longGatePrefix + "P"
 
-// PassOnTag returns the name of a file that exists while this node has the lease with PassOn. The lease's
-// value says so too, but only a process that takes the lease can read that. A tag is never opened, so it costs no message.
+// PassOnTag returns the name of a file that exists while this node holds the lease with libo2dlm's option PassOn.
+// The lease's value records that option too, but only a process that takes the lease can read the value. A tag is
+// never opened, so it causes no message to other nodes.
 func PassOnTag(lease string) string { return hashedName(passOnPrefix, lease, MaxName) }
 
 // TaggedLeases returns the leases in a domain's directory that have a [PassOnTag].

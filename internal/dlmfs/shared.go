@@ -16,6 +16,9 @@ import (
 	"github.com/o2cb-go/o2cb/internal/thread"
 )
 
+// This file lets the members of a group, O2CB_LOCK_GROUP, use the same locks. A directory is "shared" if it is set
+// up for that group. Each file and domain in it must be writable for the group from the moment it is created.
+
 // The modes of a directory and of a file that are shared with the group of O2CB_LOCK_GROUP.
 const SharedDirMode, SharedFileMode = unix.S_ISGID | 0o775, 0o660
 
@@ -70,7 +73,8 @@ func takeShared(dir int, name *byte, flags int) (fd int, created bool, err error
 				return -1, err
 			}
 			fd, err := Open(dir, name, flags)
-			// A wait thread's request is cancelled by emptying its name, which also gives ENOENT.
+			// ENOENT means that another process has removed the file, so create it again. But libo2dlm cancels a
+			// waiting request by emptying its name, which also gives ENOENT and must end the loop.
 			if removed := err == unix.ENOENT && *name != 0; !removed {
 				return fd, err
 			}
@@ -102,14 +106,17 @@ func MakeDomain(mount int, name string) error {
 	return withoutUmask(func(bool) error { return unix.Mkdirat(mount, name, SharedDirMode&^unix.S_ISGID) })
 }
 
-// withoutUmask calls create on a thread without a umask, so that a new file has its final mode at once. A later
-// chmod would be missing after a kill. masked says that a seccomp filter has denied the thread its own umask.
+// withoutUmask calls create on a thread without a umask, so that a new file has its final mode at once. If the mode
+// were set by a later chmod, a kill in between would leave it wrong.
+//
+// masked tells create that the process's umask still applies, because a seccomp filter has denied the thread its
+// own.
 func withoutUmask(create func(masked bool) error) error {
 	result := make(chan error, 1)
 	call := func(masked bool) { result <- Retry(func() error { return create(masked) }) }
 	select {
 	case idleCreators <- call:
-	default: // a busy thread may be waiting for a dead node
+	default: // start another thread, because a busy one may be waiting for a dead node
 		thread.Go(func() { runCreator(call) })
 	}
 	return <-result
@@ -121,7 +128,8 @@ var idleCreators = make(chan func(masked bool))
 // creatorLifetime is short, because the thread keeps the working directory and the root that it started with.
 const creatorLifetime = 100 * time.Millisecond
 
-// runCreator clears the umask of its thread, and runs call and then those from idleCreators.
+// runCreator clears the umask of its thread and runs call. It then runs the calls from idleCreators, until
+// creatorLifetime has passed.
 func runCreator(call func(masked bool)) {
 	masked := linux.Unshare(linux.CLONE_FS) != nil
 	if !masked {

@@ -25,8 +25,10 @@ type Filter struct {
 	recent map[failure]series
 }
 
+// failure identifies an error for the comparison with earlier ones.
 type failure struct{ operation, cause string }
 
+// series counts the repetitions of one failure.
 type series struct {
 	count int
 	last  time.Time
@@ -44,6 +46,7 @@ func (f *Filter) Report(logf func(format string, args ...any), operation string,
 func (f *Filter) record(operation string, err error) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	// Forget the errors of an operation that works again, and all errors that have not occurred for a while.
 	maps.DeleteFunc(f.recent, func(key failure, s series) bool {
 		return err == nil && key.operation == operation || time.Since(s.last) > forgetAfter
 	})
@@ -59,7 +62,7 @@ func (f *Filter) record(operation string, err error) bool {
 	key := failure{operation, err.Error()}
 	before := f.recent[key].count
 	f.recent[key] = series{before + 1, time.Now()}
-	return before == f.Tolerate
+	return before == f.Tolerate // true only once in each series
 }
 
 type logKey struct{}

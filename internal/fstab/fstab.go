@@ -65,12 +65,15 @@ func Checked(text string) []Line {
 	return checked
 }
 
+// parse returns the results of Parse and of Checked.
 func parse(text string) (lines, checked []Line) {
 	for text := range strings.Lines(strings.TrimPrefix(text, "\ufeff")) {
 		fields := strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(" \t\r\n", r) })
 		if len(fields) < 3 || strings.HasPrefix(fields[0], "#") {
 			continue
 		}
+		// Supply the default for a line without options. So a line with the sixth field, the pass of fsck, now has
+		// seven.
 		fields = append(fields, "defaults")
 		unescape := procfs.Unescape // fstab has the escapes of the mount table
 		lines = append(lines, Line{unescape(fields[0]),
@@ -236,6 +239,7 @@ func (l Line) NamesContent() bool {
 // It does not look into the given mounts, because they may hang.
 func Resolve(root, path string, avoid []procfs.Mount) string {
 	const maxLinks = 40 // path_resolution(7)
+	// done is the part of the path that is resolved, and rest has the remaining names.
 	done, rest := "/", strings.Split(path, "/")
 	for links := 0; len(rest) > 0 && links < maxLinks; {
 		next := filepath.Join(done, rest[0])

@@ -44,6 +44,7 @@ func WatchRemovals(ctx context.Context, removed func(netip.Addr)) error {
 		buffer := make([]byte, 4096)
 		for {
 			n, err := socket.Read(buffer)
+			// ENOBUFS only says that the kernel has dropped messages.
 			if err != nil && !errors.Is(err, unix.ENOBUFS) {
 				return
 			}

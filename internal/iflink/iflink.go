@@ -14,7 +14,9 @@ import (
 
 // link is a network interface.
 type link struct {
-	name, kind            string
+	name, kind string // kind is that of ip-link(8), such as "bridge"
+	// parent is the index of the interface below a VLAN, and master that of the bridge or bond that has this port.
+	// 0 means none.
 	index, parent, master uint32
 	running               bool // it is up, and has a carrier or cannot tell
 }
@@ -28,8 +30,9 @@ func (t Table) Works(name string) (exists, works bool) {
 	return at >= 0, at >= 0 && t.works(t[at])
 }
 
-// works reports whether an interface may reach other machines. Its own state is not enough: a bridge keeps its carrier
-// while a guest is attached, and so does a bond that does not monitor its ports. The kernel allows no cycles.
+// works reports whether an interface may reach other machines. Its own state is not enough: a bridge keeps its
+// carrier while a guest is attached, and so does a bond that does not monitor its ports. So if it has uplinks, one
+// of them must work too. The recursion ends, because the kernel allows no cycles.
 func (t Table) works(l link) bool {
 	var uplinks []link
 	for _, other := range t {

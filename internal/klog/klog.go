@@ -77,9 +77,9 @@ func Follow(ctx context.Context, path string, found func(Line)) error {
 
 const recordSize = 8192 // CONSOLE_EXT_LOG_MAX in kernel/printk/printk.c
 
-// parse parses "priority,sequence,microseconds,flags…;text" of the kernel, whose
-// facility, the priority without its three lowest bits, is 0. The lines with more about
-// a record, which begin with a space, are none.
+// parse parses a line of the form "priority,sequence,microseconds,flags…;text". It accepts only the kernel's own
+// lines: their facility, which is the priority without its three lowest bits, is 0. It rejects the continuation
+// lines of a record, which begin with a space.
 func parse(line string) (Line, bool) {
 	prefix, text, ok := strings.Cut(line, ";")
 	fields := strings.Split(prefix, ",")

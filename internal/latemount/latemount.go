@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package latemount records which volumes of fstab may still be mounted in the background.
+// Package latemount records which volumes of fstab may still be mounted in the background. Such a late mount waits
+// for a disk or for nodes that were unavailable during the boot.
 //
-// The late mount of a mount point is pending from the boot until it is cancelled: by the first mount, by a
-// refusal of mount.ocfs2, or by a stop. It stays cancelled until the next boot, so it never follows an unmount.
+// The late mount of a mount point is pending from the boot until it is cancelled: by the first mount, by a refusal
+// of mount.ocfs2, or by a stop. It stays cancelled until the next boot, so it never follows an unmount.
 package latemount
 
 import (
@@ -25,13 +26,20 @@ import (
 // ErrMembersChanged is the usual reason why the kernel aborts the start of a heartbeat. A boot repeats such a start.
 var ErrMembersChanged = errors.New("other nodes kept joining or leaving")
 
+// dir has these kinds of files:
+//
+//   - "cancelled" exists once the late mount has been cancelled.
+//   - "waiting" is locked by the process that waits, and contains Wait.Event.
+//   - "reason" contains Wait.Reason.
+//   - "attempts" is one lock for all mount points. Each attempt to mount holds it shared.
 const dir = "run/o2cb/mounts"
 
 // MountPoint is a mount point, given by its path without symbolic links, on the machine at Root.
 // The empty Path means all mount points.
 type MountPoint struct{ Root, Path string }
 
-// file names a file by a hash, because a path can be longer than a file name.
+// file returns the path of p's file of one kind. Its name has a hash, because a path can be longer than a file
+// name.
 func (p MountPoint) file(kind string) string {
 	return rootpath.Join(p.Root, dir, fmt.Sprintf("%x.%s", sha256.Sum256([]byte(p.Path)), kind))
 }
@@ -64,9 +72,9 @@ func CancelAll(root string) error {
 
 // Pending reports whether p may still be mounted late.
 func (p MountPoint) Pending() bool {
-	_, own := os.Lstat(p.file("cancelled"))
-	_, all := os.Lstat(MountPoint{Root: p.Root}.file("cancelled"))
-	return errors.Is(own, fs.ErrNotExist) && errors.Is(all, fs.ErrNotExist)
+	_, ownErr := os.Lstat(p.file("cancelled"))
+	_, allErr := os.Lstat(MountPoint{Root: p.Root}.file("cancelled"))
+	return errors.Is(ownErr, fs.ErrNotExist) && errors.Is(allErr, fs.ErrNotExist)
 }
 
 // Claim makes the caller the only process that waits for p, until it closes the file.
@@ -101,6 +109,7 @@ func (p MountPoint) WaitsFor() Wait {
 		return Wait{}
 	}
 	defer f.Close()
+	// If the lock can be taken, the process that has waited is gone.
 	if !p.Pending() || unix.Flock(int(f.Fd()), unix.LOCK_SH|unix.LOCK_NB) == nil {
 		return Wait{}
 	}
@@ -127,6 +136,7 @@ func Stop(ctx context.Context, root string) error {
 	return withAttempts(ctx, root, unix.LOCK_EX, func() error { return nil })
 }
 
+// withAttempts calls do while it holds the lock "attempts" in the flock(2) mode how.
 func withAttempts(ctx context.Context, root string, how int, do func() error) error {
 	open := func() (*os.File, error) { return MountPoint{Root: root}.open("attempts") }
 	f, err := lockfile.Take(open, func(f *os.File) error { return lockfile.Wait(ctx, f, how) })

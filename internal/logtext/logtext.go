@@ -12,7 +12,7 @@ import (
 	"strings"
 )
 
-// Sentence is a message with %s for each value.
+// Sentence is a message with %s for each value. The comment beside a sentence lists its values.
 type Sentence string
 
 // A reset by one of our programs.
@@ -94,7 +94,8 @@ const (
 	WithoutCommit  = "without commit=1, so a power cut loses more of the latest renames and new directories"
 )
 
-// What clinit tells other nodes.
+// What clinit tells other nodes. A group is a set of services that runs on one node, and the table is clinit's
+// configuration.
 const (
 	BlockedBy Sentence = "it waits for group %s" // that group, and why only an administrator can change it
 	Effect    Sentence = "group %s %s"           // group, what a new table does to it
@@ -103,7 +104,8 @@ const (
 // UnknownVerb begins the error of o2cb_ctl for a verb that it lacks. Another node concludes that the version is too old.
 const UnknownVerb = "unknown command"
 
-// Duplicate is a finding in cluster.conf: what, line. The C tools' commands leave the line out, since they write no such file.
+// Duplicate is a finding about a repeated entry in cluster.conf. Its values are the finding and the line of the
+// first entry. The commands that replace the C tools leave the line out, because they write no such file.
 const Duplicate Sentence = "%s (first on line %s)"
 
 // Changed is how o2cb_ctl records a command: user, quoted command, steps.
@@ -118,6 +120,8 @@ func (s Sentence) With(values ...any) string {
 func (s Sentence) Parse(message string) (values []string) {
 	start, pattern, _ := strings.Cut(string(s), "%s")
 	rest, ok := strings.CutPrefix(strings.TrimSpace(message), start)
+	// Each value ends at the literal words that follow its %s. The last value extends to the words at the end of
+	// the message.
 	for more := true; ok && more; {
 		var words, value string
 		words, pattern, more = strings.Cut(pattern, "%s")

@@ -10,11 +10,16 @@ import (
 	"slices"
 )
 
-// This file works around fault 22 of docs/kernel-faults.md. The cluster's listening socket gets the label of the thread that
-// makes a node local, and accepted connections inherit it. SELinux lets every program use a socket with the kernel's label.
+// This file works around fault 22 of docs/kernel-faults.md: the node can crash if SELinux denies a program the use
+// of the cluster's sockets. The listening socket gets the label of the thread that makes a node local, and accepted
+// connections inherit it. SELinux lets every program use a socket with the kernel's label, so Listen requests that
+// one.
 //
-// The label of that socket cannot be read. So sticky bits in configfs record it, and disappear together with the socket:
-// the bit of the node's directory means that the label was requested, and that of its attribute local that it was refused.
+// The label of that socket cannot be read. So two sticky bits in configfs record it, and disappear together with
+// the socket:
+//
+//   - The bit of the node's directory means that the label was requested.
+//   - The bit of its attribute "local" means that the label was refused.
 
 // Listen calls makeLocal, which writes the attribute local in the node's directory, so that the kernel's new socket gets the
 // label. If the policy refuses that, the socket gets the usual label. Without a label, Listen only calls makeLocal.
@@ -30,7 +35,8 @@ func Listen(label, nodeDir string, makeLocal func() error) error {
 	return makeLocal()
 }
 
-// ListenerFault says why a confined program can crash this node. It is empty if the socket is no reason for that.
+// ListenerFault says why the listening socket lets a confined program crash this node. It is empty if the socket is
+// safe.
 type ListenerFault string
 
 // The faults of the listening socket.

@@ -35,7 +35,7 @@ const (
 
 // Lsblk is an enforced profile of lsblk that has no rule for lock requests.
 type Lsblk struct {
-	File          string // that defines it; "" if none was found
+	File          string // the file that defines the profile; "" if none was found
 	Line          int    // where its definition begins
 	IncludesLocal bool   // it includes LsblkLocalFile
 	AcceptsSend   bool   // the parser accepts SendRule
@@ -78,7 +78,7 @@ var (
 	deniesSend = lazy.Regexp(`(?m)(?:^|[,{])\s*(?:audit\s+)?deny\s+` + sendTraffic)
 )
 
-// findLsblk is CheckLsblk without the question to the parser.
+// findLsblk is like CheckLsblk, but does not run the parser, and leaves AcceptsSend false.
 func findLsblk(root string) *Lsblk {
 	if !slices.Contains(EnforcedProfiles(root), "lsblk") {
 		return nil
@@ -88,6 +88,7 @@ func findLsblk(root string) *Lsblk {
 	if l.File == "" {
 		return l
 	}
+	// Look for rules in the profile, and in the included files that an administrator may have edited.
 	files := []string{l.File}
 	for _, include := range includeLine().FindAllStringSubmatch(read(root, l.File), -1) {
 		switch include[1] {
@@ -143,6 +144,7 @@ func policyFiles(root, dir string) (files []string) {
 // Repairable reports whether SendRule can go into LsblkLocalFile. Any other repair is the administrator's decision.
 func (l Lsblk) Repairable() bool { return l.IncludesLocal && l.AcceptsSend && l.DeniedIn == "" }
 
+// rule returns the narrowest rule that the parser accepts.
 func (l Lsblk) rule() string {
 	if l.AcceptsSend {
 		return SendRule

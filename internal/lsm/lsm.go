@@ -70,6 +70,8 @@ func IsRoot() bool {
 	if os.Geteuid() != 0 {
 		return false
 	}
+	// The second field is the ID that the namespace's first user has outside it. A kernel without user namespaces
+	// has no map.
 	firstRange := strings.Fields(read("/", "proc/self/uid_map"))
 	return len(firstRange) < 2 || firstRange[1] == "0"
 }

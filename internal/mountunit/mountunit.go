@@ -15,11 +15,12 @@ import (
 	"github.com/o2cb-go/o2cb/internal/unitfile"
 )
 
-// MinTimeout is the lowest result of [Timeout]. The files of our own units have it too.
+// MinTimeout is the lowest result of [Timeout]. Our own unit files use the same value.
 const MinTimeout = 5 * time.Minute
 
-// Timeout returns a limit that ends no wait of a mount. A node can fall silent before the heartbeat starts, while it
-// starts, and while the kernel mounts.
+// Timeout returns a limit that is long enough for any mount. deadTime is how long a node may write no heartbeat
+// before it is declared dead. A mount can wait that long three times: a node can fall silent before the heartbeat
+// starts, while it starts, and while the kernel mounts.
 func Timeout(deadTime time.Duration) time.Duration {
 	const longestDeadTime = 365 * 24 * time.Hour // against an overflow
 	return max(MinTimeout, 3*min(deadTime, longestDeadTime)+2*time.Minute)
@@ -28,7 +29,7 @@ func Timeout(deadTime time.Duration) time.Duration {
 // AfterCrash returns how long a mount can take after the crash of one node.
 func AfterCrash(deadTime time.Duration) time.Duration { return deadTime + 90*time.Second }
 
-// Unit mounts a volume.
+// Unit is a systemd unit that mounts a volume.
 type Unit struct {
 	Name, Target string
 	// Timeout is the limit that the user has set, or the zero value. Key is the name of that setting.
@@ -55,6 +56,7 @@ func Find(root string, lines []fstab.Line) (units []Unit) {
 				u.Key = option
 			}
 		}
+		// A drop-in overrides the option in fstab.
 		if own := unitfile.ReadGenerated(root, u.Name).Last("Mount." + key); own.Value != "" {
 			u.Timeout, u.Key = own, key
 		}

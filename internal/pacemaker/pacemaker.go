@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package pacemaker recognises what a cluster of Pacemaker leaves behind, and says how to migrate it.
+// Package pacemaker recognises the files and the kernel state of a Pacemaker cluster, and says how to migrate from
+// it.
 package pacemaker
 
 import (
@@ -34,7 +35,8 @@ func exists(root, path string) bool {
 // Advice is what to do with a file that Recognise knows.
 const Advice = "convert it by hand: the page migrate.md of the manual shows how"
 
-// forms matches a line that only Pacemaker's tools and Corosync have. Each group belongs to an element of kinds.
+// forms matches a line that occurs only in the files of Pacemaker's tools and of Corosync. Its nth group matches
+// the nth element of kinds.
 var forms = lazy.Regexp(`(?m)^[ \t]*(?:` +
 	`(<(?:.*<)?(?:cib|crm_config|primitive|rsc_location|rsc_order|rsc_colocation)[\s>])|` +
 	`(primitive[ \t]+[\w.-]+[ \t]+[\w@]|node \d+: \S|property (?:cib-bootstrap-options:|\$id=)|(?:sudo )?crm configure )|` +

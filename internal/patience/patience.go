@@ -37,7 +37,7 @@ func Until[T any](ctx context.Context, do func() (T, error)) (T, error) {
 	}
 }
 
-// Do is like [Until], but fails with late after a time limit.
+// Do is like [Until], but fails with the error late after a time limit.
 func Do[T any](ctx context.Context, limit time.Duration, late error, do func() (T, error)) (T, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, late)
 	defer cancel()

@@ -21,12 +21,13 @@ import (
 
 // family is what differs between the two versions of ICMP.
 type family struct {
-	network, any   string
-	protocol       int
+	network, any   string // the network for icmp.ListenPacket, and its wildcard address
+	protocol       int    // the IP protocol number
 	request, reply icmp.Type
 }
 
-// families returns both. Their sockets are raw: Debian refuses the others even to root.
+// families returns IPv4 and IPv6, in this order. Both use raw sockets, because Debian refuses ICMP datagram sockets
+// even to root.
 func families() [2]family {
 	return [2]family{
 		{
@@ -62,6 +63,7 @@ func Send(addresses []netip.Addr, deadline time.Time, answered func(netip.Addr))
 	return errors.Join(errs[:]...)
 }
 
+// ping is Send for the addresses of one family. The sequence number of a request is the index of its address.
 func (f family) ping(asked []netip.Addr, deadline time.Time, answered func(netip.Addr)) error {
 	conn, err := icmp.ListenPacket(f.network, f.any)
 	if err != nil {
@@ -72,25 +74,25 @@ func (f family) ping(asked []netip.Addr, deadline time.Time, answered func(netip
 		return err
 	}
 	id := rand.IntN(1 << 16)
-	secret := binary.BigEndian.AppendUint64(nil, rand.Uint64()) // each round its own: no late answer counts
-	waits := make(map[netip.Addr]bool)
+	secret := binary.BigEndian.AppendUint64(nil, rand.Uint64()) // new in each call, so that a late reply to an earlier call does not count
+	pending := make(map[netip.Addr]bool)
 	for i, a := range asked {
 		text, err := (&icmp.Message{Type: f.request, Body: &icmp.Echo{ID: id, Seq: i, Data: secret}}).Marshal(nil)
 		if err != nil {
 			continue
 		}
 		if _, err := conn.WriteTo(text, &net.IPAddr{IP: a.AsSlice(), Zone: a.Zone()}); err == nil {
-			waits[a] = true
+			pending[a] = true
 		}
 	}
 	buffer := make([]byte, 1500)
-	for len(waits) > 0 {
+	for len(pending) > 0 {
 		n, _, err := conn.ReadFrom(buffer)
 		if err != nil {
 			break
 		}
-		if i, ok := f.answer(buffer[:n], id, secret); ok && i < len(asked) && waits[asked[i]] {
-			delete(waits, asked[i])
+		if i, ok := f.answer(buffer[:n], id, secret); ok && i < len(asked) && pending[asked[i]] {
+			delete(pending, asked[i])
 			answered(asked[i])
 		}
 	}

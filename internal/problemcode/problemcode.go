@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package problemcode has the codes of the problems that one package finds and another one acts on. A code that no
-// decision reads is a literal where its problem is found.
+// Package problemcode has the codes of the problems that one package finds and another one acts on. A code that is
+// only displayed is not listed here: it is a literal in the package that finds the problem.
 //
 // Codes are a part of the JSON of status, and pass between nodes with different releases. Never change one.
 package problemcode
@@ -30,7 +30,8 @@ const (
 	NodeUnrecovered = "node-unrecovered"
 )
 
-// Problems of clinit and its groups.
+// Problems of clinit, the service manager, and of its groups. A group is a set of services that runs on one node,
+// and a line is one entry of a group in clinit's table.
 const (
 	NotJoined        = "not-joined"   // this node's clinit is not in the cluster
 	GroupUnread      = "group-unread" // it has not read the group's state yet

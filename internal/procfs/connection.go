@@ -28,9 +28,10 @@ func Connections(path string) (all []Connection, err error) {
 		}
 		state, err := strconv.ParseUint(fields[3], 16, 8)
 		if err != nil {
-			return true // the titles
+			return true // the header line
 		}
-		c := Connection{Local: end(fields[1]), Remote: end(fields[2]), State: uint8(state)}
+		c := Connection{Local: parseEndpoint(fields[1]), Remote: parseEndpoint(fields[2]), State: uint8(state)}
+		// Field 6 is the column "retrnsmt", and field 9 is "inode".
 		if len(fields) > 6 {
 			again, _ := strconv.ParseUint(fields[6], 16, 31)
 			c.Again = int(again)
@@ -44,9 +45,9 @@ func Connections(path string) (all []Connection, err error) {
 	return all, err
 }
 
-// end reads an address and a port. The kernel prints an address as numbers of 32 bits, each
-// in the byte order of the machine.
-func end(text string) netip.AddrPort {
+// parseEndpoint parses an address and a port in hexadecimal, or returns the zero value. The kernel prints an
+// address as numbers of 32 bits, each in the byte order of the machine.
+func parseEndpoint(text string) netip.AddrPort {
 	address, port, _ := strings.Cut(text, ":")
 	words, err := hex.DecodeString(address)
 	n, portErr := strconv.ParseUint(port, 16, 16)

@@ -20,7 +20,7 @@ import (
 	"github.com/o2cb-go/o2cb/internal/patience"
 )
 
-// Program is a process that runs a program.
+// Program is a process that is not a kernel thread.
 type Program struct {
 	PID int
 	// Dir is the directory with the process's files. If the first thread has exited before the
@@ -28,7 +28,7 @@ type Program struct {
 	Dir string
 
 	fs    FS
-	alone bool // it has one thread
+	alone bool // it is known to have only one thread
 }
 
 // Programs calls do for every process that runs a program, in the order of their PIDs, until ctx
@@ -38,9 +38,10 @@ func (f FS) Programs(ctx context.Context, do func(p Program)) error {
 		p := Program{PID: pid, Dir: f.Process(pid), fs: f}
 		switch s, err := ReadStat(p.Dir); {
 		case err != nil:
+			// Report the process anyway, without knowing its threads.
 		case s.kernel:
 			return
-		case s.State == "Z":
+		case s.State == "Z": // its first thread has exited
 			p.Dir = p.living()
 		default:
 			p.alone = s.threads == 1 && f.Own()
@@ -120,13 +121,12 @@ func (p Program) DescriptorsTo(wanted func(path string) bool, do func(Descriptor
 	}
 }
 
-// tables returns the directories below /proc with the tables of descriptors of a
-// process: its own, and those of threads that have one to themselves, as those of
-// libo2dlm have that wait for a lock.
+// tables returns one directory below /proc for each descriptor table of the process. The first is the process's
+// own. The others belong to threads with a private table, such as those in which libo2dlm waits for a lock.
 func (p Program) tables() []string {
 	all := []string{p.Dir}
 	if p.alone || !p.fs.Own() {
-		return all // other threads than this kernel's
+		return all // below another root, the thread IDs mean nothing to this kernel
 	}
 	for _, own := range p.Threads() {
 		tid, err := strconv.Atoi(filepath.Base(own))
@@ -137,16 +137,16 @@ func (p Program) tables() []string {
 	return all
 }
 
-// shareFiles reports whether two threads, which are in these directories, have one
-// table of descriptors. kcmp(2), KCMP_FILES; where the kernel is built without, tables
-// that have the same numbers count as one.
-func shareFiles(a, b int, inA, inB string) bool {
+// shareFiles reports whether the threads a and b have the same descriptor table. dirA and dirB are their
+// directories in /proc. It asks kcmp(2) with KCMP_FILES. On a kernel without that call, tables with the same
+// descriptor numbers count as the same.
+func shareFiles(a, b int, dirA, dirB string) bool {
 	const files = 2 // include/uapi/linux/kcmp.h
 	order, _, errno := unix.Syscall6(unix.SYS_KCMP, uintptr(a), uintptr(b), files, 0, 0, 0)
 	if errno == 0 {
 		return order == 0
 	}
-	return slices.Equal(numbers(inA), numbers(inB))
+	return slices.Equal(numbers(dirA), numbers(dirB))
 }
 
 // numbers returns the numbers of the descriptors in a table, sorted as texts.
@@ -159,8 +159,8 @@ func numbers(thread string) (all []string) {
 // errNoMount says that a descriptor is on no mount.
 var errNoMount = errors.New("no mnt_id")
 
-// readInfo reads a file of /proc/PID/fdinfo. What concerns a file comes first; a file
-// of another kind may go on for megabytes.
+// readInfo parses a file of /proc/PID/fdinfo, like ParseInfo. It reads only the beginning, which has all that
+// applies to an ordinary file. For other kinds of descriptors, the text can have megabytes.
 func readInfo(path string) (Info, int, error) {
 	f, err := open(path)
 	if err != nil {
@@ -182,7 +182,7 @@ func readInfo(path string) (Info, int, error) {
 //	mnt_id:	35
 //	lock:	1: FLOCK  ADVISORY  WRITE 758 00:1e:437 0 EOF
 func ParseInfo(text []byte) (info Info, mount int, err error) {
-	err = errNoMount
+	err = errNoMount // until the line mnt_id is found
 	for line := range bytes.Lines(text) {
 		name, value, _ := bytes.Cut(line, []byte(":"))
 		switch string(name) {
@@ -228,10 +228,12 @@ func MountOfFD(fd int) (int, error) {
 	return id, err
 }
 
-// OnMagic reports whether a link of proc(5) leads to a file system with this magic number. Like
-// dlmfs, the file system must be one that no program can mount and whose files have no handles.
-// OnMagic calls statfs(2) only if name_to_handle_at(2) is unsupported, because other file systems
-// may hang: one in user space can block for as long as its owner likes.
+// OnMagic reports whether a link of proc(5) leads to a file system with this magic number. If so, it returns the
+// file, opened with O_PATH, and the caller must close it. The file system must be like dlmfs: no ordinary program
+// can mount it, and its files have no handles.
+//
+// OnMagic calls statfs(2) only if name_to_handle_at(2) is unsupported, because other file systems may hang. One in
+// user space can block for as long as its owner likes.
 func OnMagic(link string, magic int64) (*os.File, bool) {
 	fd, err := unix.Open(link, unix.O_PATH|unix.O_CLOEXEC, 0)
 	if err != nil {
@@ -253,6 +255,7 @@ func MappedDevices(dir string) ([]string, error) {
 	var devices []string
 	last := ""
 	err := Lines(filepath.Join(dir, "maps"), func(line []byte) bool {
+		// Field 3 is the device, and field 5 is the path. Consecutive lines usually have the same device.
 		fields := bytes.Fields(line[:min(len(line), 200)])
 		if len(fields) < 6 || fields[5][0] != '/' || string(fields[3]) == last {
 			return true
@@ -266,8 +269,8 @@ func MappedDevices(dir string) ([]string, error) {
 	return devices, err
 }
 
-// decimal writes a device number of /proc/PID/maps, "08:01" in hexadecimal, as
-// mountinfo does.
+// decimal converts a device number from the hexadecimal form of /proc/PID/maps, "08:01", to that of mountinfo,
+// "8:1". It returns "" for any other text.
 func decimal(device string) string {
 	major, minor, _ := strings.Cut(device, ":")
 	a, err := strconv.ParseUint(major, 16, 32)
@@ -298,8 +301,8 @@ func SocketsWithFiles(dir string, lowest int) (sockets []string) {
 	return sockets
 }
 
-// file is an open file of /proc. An os.File costs five more system calls, with which Go finds out
-// that it cannot be waited for, and there may be tens of thousands of them.
+// file is the descriptor of an open file of /proc. An os.File costs five more system calls, with which Go finds out
+// that it cannot poll the file. That matters, because a search may open tens of thousands of files.
 type file int
 
 func open(path string) (file, error) {
@@ -310,7 +313,7 @@ func open(path string) (file, error) {
 	return file(fd), nil
 }
 
-// Read is that of an io.Reader.
+// Read implements io.Reader. It retries after a signal.
 func (f file) Read(buf []byte) (int, error) {
 	for {
 		switch n, err := unix.Read(int(f), buf); {
@@ -326,7 +329,7 @@ func (f file) Read(buf []byte) (int, error) {
 
 func (f file) Close() { _ = unix.Close(int(f)) }
 
-// head reads the beginning of a small file, which the kernel gives at once.
+// head returns the first 4 KiB of a file, from a single read.
 func head(path string) ([]byte, error) {
 	f, err := open(path)
 	if err != nil {
@@ -341,7 +344,7 @@ func head(path string) ([]byte, error) {
 	return buf[:n], err
 }
 
-// eachName calls do with the names in a directory, of which there may be any number.
+// eachName calls do for each name in a directory. It does not hold all names in memory.
 func eachName(path string, do func(name string)) error {
 	f, err := open(path)
 	if err != nil {

@@ -20,8 +20,8 @@ import (
 // Mount is an entry of the mount table of some namespace.
 type Mount struct {
 	Source, Target, Type string
-	// Path is the target as the links of /proc/PID show it to this process: Target is
-	// relative to the root directory of the process whose table it is from.
+	// Path is the mount point as the links of /proc/PID show it to this process. Target, in contrast, is relative
+	// to the root directory of the process whose table was read.
 	Path       string
 	Root       string   // the mounted directory of the file system; "/" for all of it
 	ID, Parent int      // unique among all namespaces
@@ -38,9 +38,9 @@ type Mounts struct {
 	// Kept lists the mounts of the requested types, with this process's namespace first. It has
 	// only the first 16 mounts of each file system in a namespace, because there may be 100,000.
 	Kept   []Mount
-	Unread []Unread
-	listed set
-	ids    map[uint32]uint32 // of the mounts of those types, as indices of Kept
+	Unread []Unread          // the processes whose tables are missing
+	listed set               // the IDs of all mounts, of any type
+	ids    map[uint32]uint32 // maps the ID of each mount of the requested types to an index of Kept
 	copies map[string]int    // how often a file system is mounted in a namespace
 }
 
@@ -69,10 +69,11 @@ func (m *Mounts) ByID(id int) *Mount {
 	return nil
 }
 
-// maxCopies is how often a file system is kept in one namespace.
+// maxCopies is how many mounts of one file system are kept for each namespace.
 const maxCopies = 16
 
-// keep adds a mount, unless it is there or one too many.
+// keep adds a mount to Kept, unless it is known. Beyond maxCopies, it only maps the ID to the first kept mount of
+// that file system.
 func (m *Mounts) keep(one Mount) {
 	if m.ids == nil {
 		m.ids, m.copies = map[uint32]uint32{}, map[string]int{}
@@ -90,9 +91,9 @@ func (m *Mounts) keep(one Mount) {
 	m.Kept = append(m.Kept, one)
 }
 
-// maxRoots is how many tables are read of one namespace none of whose processes sees
-// all of it. A process can only see what is below its root directory, and a user can
-// have any number of roots.
+// maxRoots limits the tables that are read of one namespace. A process sees only the mounts below its root
+// directory. If no process sees the whole namespace, several tables are needed, and a user can create any number of
+// roots.
 const maxRoots = 8
 
 // Mounts returns the mounts of these types in every mount namespace that has a process. Without
@@ -112,7 +113,7 @@ func (f FS) Mounts(ctx context.Context, types ...string) (*Mounts, error) {
 			return nil, err
 		}
 		err := f.table(v, types, all)
-		// EINVAL: it ended just now, mounts_open_common in fs/proc_namespace.c.
+		// EINVAL means that the process has just exited: see mounts_open_common in fs/proc_namespace.c.
 		if err != nil && !Gone(err) && !errors.Is(err, unix.EINVAL) {
 			all.Unread = append(all.Unread, Unread{PID: v.pid, Command: Command(f.Process(v.pid)), Err: err})
 		}
@@ -163,8 +164,8 @@ func (f FS) namespaceOf(pid int, own string) (string, error) {
 	return namespace, err
 }
 
-// views returns the processes whose tables together say what there is beside this
-// process's own: of each namespace the one that sees all of it, or several.
+// views chooses the processes whose mount tables are to be read for the other namespaces. For each namespace, that
+// is one process whose root is /. If there is none, it is up to maxRoots processes with the shortest roots.
 func (f FS) views(ctx context.Context) ([]view, error) {
 	byNamespace := map[string][]view{}
 	var order []string
@@ -196,7 +197,7 @@ func (f FS) views(ctx context.Context) ([]view, error) {
 	return all, err
 }
 
-// table adds what a process sees to all; the zero view is that of this process.
+// table adds the mounts of a view to all. The zero view is that of this process.
 func (f FS) table(v view, types []string, all *Mounts) error {
 	return f.eachMount(v.pid, func(id int, line []byte) error {
 		all.listed.add(id)
@@ -241,8 +242,7 @@ func (f FS) eachMount(pid int, do func(id int, line []byte) error) error {
 	return err
 }
 
-// maxChildren is how many children of mounts are returned: who has to unmount them
-// needs no longer list.
+// maxChildren limits the result of Children. That is enough for a user who has to unmount them.
 const maxChildren = 20
 
 // Children returns the first 20 mounts that are directly on top of the given ones, as their
@@ -256,6 +256,7 @@ func (f FS) Children(of []Mount) ([]Mount, error) {
 		}
 		read[o.Namespace] = true
 		err := f.eachMount(o.PID, func(_ int, line []byte) error {
+			// The second field is the ID of the parent.
 			parent, ok := number(line[bytes.IndexByte(line, ' ')+1:])
 			isParent := func(m Mount) bool { return m.ID == parent }
 			if !ok || len(found) == maxChildren || !slices.ContainsFunc(of, isParent) {
@@ -274,7 +275,7 @@ func (f FS) Children(of []Mount) ([]Mount, error) {
 	return found, nil
 }
 
-// separator stands before the type of a file system.
+// separator precedes the type of the file system in a line of mountinfo.
 var separator = []byte(" - ")
 
 func hasType(line []byte, types []string) bool {
@@ -316,8 +317,8 @@ func number(text []byte) (n int, ok bool) {
 	return n, len(text) > 0
 }
 
-// set is a set of small numbers, as those of mounts are: the kernel gives out the
-// lowest that is free. mnt_alloc_id in fs/namespace.c.
+// set is a bitmap of mount IDs. These are small, because the kernel assigns the lowest free one (mnt_alloc_id in
+// fs/namespace.c).
 type set []uint64
 
 func (s *set) add(n int) {

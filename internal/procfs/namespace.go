@@ -51,7 +51,9 @@ func DaemonExited(pid int, namespace, lock string) bool {
 	if pid <= 0 || isSame && !Exists(pid) {
 		return true
 	}
-	if isSame && own == hostPIDNamespace { // a new container can reuse both the ID of a namespace and its PIDs
+	// On the host, a PID that exists counts as the daemon. In a container only the lock can tell, because a new
+	// container can reuse both the ID of a namespace and its PIDs.
+	if isSame && own == hostPIDNamespace {
 		return false
 	}
 	locked, err := lockfile.IsLocked(lock, unix.LOCK_SH)

@@ -11,8 +11,8 @@ import (
 // containerIDLength is the number of hexadecimal digits in the ID of a container.
 const containerIDLength = 64
 
-// thawCommand returns the command that thaws the cgroup with this file cgroup.freeze. A container needs its own
-// manager, which would otherwise still take it for paused, and fail to stop it.
+// thawCommand returns the command that thaws a cgroup. file is the path of its cgroup.freeze. A container must be
+// thawed by its manager, which would otherwise still consider it paused, and fail to stop it.
 func thawCommand(file string) string {
 	for prefix, manager := range map[string]string{"/libpod-": "podman", "/docker-": "docker", "/docker/": "docker"} {
 		_, rest, _ := strings.Cut(file, prefix)

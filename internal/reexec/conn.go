@@ -18,9 +18,9 @@ import (
 )
 
 const (
-	// connFile is the descriptor of the connection in a job.
+	// connFile is the descriptor under which a job inherits the connection.
 	connFile = 3
-	// maxMessage bounds a message: an error is a line with two paths of at most 4096 bytes.
+	// maxMessage bounds the size of a message. It is enough for an error with two paths of 4096 bytes.
 	maxMessage = 1 << 16
 	// maxFiles is how many open files come with a message at most.
 	maxFiles = 8
@@ -52,7 +52,7 @@ func Start(cmd *exec.Cmd) (conn Conn, ended <-chan struct{}, err error) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		_ = cmd.Wait() // what it has to say comes through the connection
+		_ = cmd.Wait() // the job reports its errors through the connection
 	}()
 	return conn, done, nil
 }
@@ -105,7 +105,7 @@ func (c Conn) Receive(message any) (files []int, err error) {
 	return files, nil
 }
 
-// Files returns the files that came with a message: SCM_RIGHTS, unix(7).
+// Files returns the descriptors in the control data of a message. See SCM_RIGHTS in unix(7).
 func Files(rights []byte) (files []int, err error) {
 	messages, err := unix.ParseSocketControlMessage(rights)
 	for i := range messages {

@@ -83,9 +83,11 @@ func relative(root, path string) (string, error) {
 	return filepath.Rel(root, path)
 }
 
+// isOwn reports whether root is the root directory of this machine.
 func isOwn(root string) bool { return root == "" || filepath.Clean(root) == "/" }
 
-// resolve follows the links in name. leaves reports whether the kernel might leave the root on its way.
+// resolve follows the links in name as if root were /, and returns an absolute path without the root. leaves
+// reports whether the kernel might leave the root on its way, through an absolute link or a ".." at the top.
 func resolve(root, name string) (resolved string, leaves bool) {
 	resolved = "/"
 	for rest, links := strings.Split(name, "/"), 0; len(rest) > 0; {

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package semaphore wraps the System V semaphores with which the programs of a node share a count
-// or exclude each other. See semget(2), semop(2) and semctl(2).
+// Package semaphore wraps the System V semaphores with which the programs of a node share a count or exclude each
+// other. The kernel keeps semaphores in sets, and a program finds a set by a numeric key. See semget(2), semop(2)
+// and semctl(2).
 //
 // Any user can claim a key first, so this package uses only sets that no user except root or the
 // current one can change. Own replaces other sets.
@@ -34,14 +35,14 @@ const (
 	Undo = 0x1000
 
 	mode   = 0o600
-	others = 0o066 // of a mode: what everybody but the owner may do
+	others = 0o066 // the bits that let users other than the owner read or change a set
 )
 
 // Change is struct sembuf.
 type Change struct {
-	Number uint16
-	By     int16 // 0 waits for zero
-	Flags  int16
+	Number uint16 // the index of the semaphore in its set
+	By     int16  // is added to the semaphore; 0 waits until it is zero
+	Flags  int16  // 0 or Undo
 }
 
 // timespec is struct __kernel_timespec, with 64 bits on all machines.
@@ -77,7 +78,7 @@ func (e *ForeignError) Error() string {
 // Unwrap returns why the set was not replaced.
 func (e *ForeignError) Unwrap() error { return e.Err }
 
-// attempts is how often Own tries against a user who makes the set again and again.
+// attempts limits the retries of Own against a user who keeps creating the set.
 const attempts = 1000
 
 // Own returns the identifier of the set of count semaphores with the given key, and creates the set
@@ -92,20 +93,21 @@ func Own(ctx context.Context, key int32, count int) (id int, foreign *ForeignErr
 		if errors.Is(err, unix.ENOENT) {
 			id, err = get(key, count, create|excl|mode)
 			if errors.Is(err, unix.EEXIST) {
-				continue
+				continue // another process has just created it
 			}
 			return id, foreign, err
 		}
 		if err != nil {
 			return 0, nil, err
 		}
-		user, mine, err := examine(id, count)
+		user, usable, err := examine(id, count)
 		if Gone(err) {
 			continue
 		}
-		if err == nil && mine {
+		if err == nil && usable {
 			return id, foreign, nil
 		}
+		// The set cannot be trusted. Remove it, and create it in the next round.
 		if err == nil {
 			err = Remove(id)
 		}
@@ -125,14 +127,14 @@ func Own(ctx context.Context, key int32, count int) (id int, foreign *ForeignErr
 // Trusted reports whether only root or this user can have created or changed a set. If the set was
 // removed, the error satisfies Gone.
 func Trusted(id int) (bool, error) {
-	_, mine, err := examine(id, 1)
-	return mine, err
+	_, usable, err := examine(id, 1)
+	return usable, err
 }
 
 // status is struct semid64_ds.
 type status struct {
-	key, uid, gid, cuid, cgid, mode uint32 // struct ipc64_perm
-	rest                            [256]byte
+	key, uid, gid, cuid, cgid, mode uint32    // struct ipc64_perm
+	rest                            [256]byte // room for the other fields, which are not used
 }
 
 func read(id int) (*status, error) {
@@ -144,9 +146,9 @@ func read(id int) (*status, error) {
 	return &s, nil
 }
 
-// examine returns who made a set, and whether it has count semaphores that nobody but
-// root, or this user, can change.
-func examine(id, count int) (user uint32, mine bool, err error) {
+// examine reports whether a set is usable: it has at least count semaphores, and only root or this user can change
+// it. user is the one to blame if it is not: the creator, or the owner if the creator is trusted.
+func examine(id, count int) (user uint32, usable bool, err error) {
 	set, err := read(id)
 	if err != nil {
 		return 0, false, err
@@ -156,14 +158,14 @@ func examine(id, count int) (user uint32, mine bool, err error) {
 	if trusted(user) {
 		user = set.uid
 	}
-	mine = trusted(set.uid) && trusted(set.cuid) && set.mode&others == 0
-	if mine {
-		mine, err = has(id, count)
+	usable = trusted(set.uid) && trusted(set.cuid) && set.mode&others == 0
+	if usable {
+		usable, err = has(id, count)
 	}
-	return user, mine, err
+	return user, usable, err
 }
 
-// has reports whether a set has count semaphores.
+// has reports whether a set has at least count semaphores.
 func has(id, count int) (bool, error) {
 	_, err := ask(id, count-1, getVal)
 	if !errors.Is(err, unix.EINVAL) {
@@ -204,8 +206,9 @@ func Value(id, number int) (int, error) { return ask(id, number, getVal) }
 // PID returns the process that last changed one semaphore of a set.
 func PID(id, number int) (int, error) { return ask(id, number, getPID) }
 
-func ask(id, number, what int) (int, error) {
-	r, _, errno := unix.Syscall6(unix.SYS_SEMCTL, uintptr(id), uintptr(number), uintptr(what), 0, 0, 0)
+// ask calls semctl(2) with a command that takes no argument.
+func ask(id, number, command int) (int, error) {
+	r, _, errno := unix.Syscall6(unix.SYS_SEMCTL, uintptr(id), uintptr(number), uintptr(command), 0, 0, 0)
 	if errno != 0 {
 		return 0, failed("semctl", errno)
 	}
@@ -222,15 +225,15 @@ func Remove(id int) error {
 // identifier was used after that.
 func Gone(err error) bool { return errors.Is(err, unix.EIDRM) || errors.Is(err, unix.EINVAL) }
 
-// callError is a call that failed. The errno alone says something else to most people: that
-// of a full disk stands for a limit on semaphores.
+// callError is a system call that has failed. It explains the errno, whose usual text misleads: ENOSPC, for
+// example, means a limit on semaphores and not a full disk.
 type callError struct {
 	call   string // "semget", "semop" or "semctl"
 	reason string // what the errno means for semaphores, and what to do; may be empty
 	errno  unix.Errno
 }
 
-// Error returns one line with the call and what is short.
+// Error returns one line with the call and the reason.
 func (e *callError) Error() string {
 	if e.reason == "" {
 		return fmt.Sprintf("%s: %v", e.call, e.errno)
@@ -248,7 +251,7 @@ func failed(call string, errno unix.Errno) error {
 	return &callError{call, reason(call, errno), errno}
 }
 
-// reason says what an errno means, with the knob to turn. semget(2), semop(2), semctl(2).
+// reason explains an errno and says what to do, or returns "". See semget(2), semop(2) and semctl(2).
 func reason(call string, errno unix.Errno) string {
 	switch {
 	case errno == unix.ENOSPC && call == "semget":
@@ -268,14 +271,14 @@ func reason(call string, errno unix.Errno) string {
 	return ""
 }
 
-// noSets says that the system has as many semaphores as it may. now are the limits: of
-// one set, of all sets together, of one call, and the number of sets.
-func noSets(now []string) string {
+// noSets returns the reason for ENOSPC. current has the four values of kernel.sem: the limits on the semaphores in
+// one set, in all sets and in one call, and on the number of sets.
+func noSets(current []string) string {
 	const text = "the system has reached its limit of semaphore sets"
-	const all, sets = "1024000000", "32000" // what Linux itself starts with
-	if len(now) != 4 {
+	const all, sets = "1024000000", "32000" // the defaults of Linux
+	if len(current) != 4 {
 		return text + ": raise kernel.sem, or remove unused ones (ipcs -s, ipcrm -s ID)"
 	}
 	return fmt.Sprintf("%s: kernel.sem is %q; raise it (sysctl -w kernel.sem=%q), or remove unused ones (ipcs -s, ipcrm -s ID)",
-		text, strings.Join(now, " "), strings.Join([]string{now[0], all, now[2], sets}, " "))
+		text, strings.Join(current, " "), strings.Join([]string{current[0], all, current[2], sets}, " "))
 }

@@ -2,7 +2,8 @@
 
 package semaphore
 
-// stat is IPC_STAT, with IPC_64: the semctl(2) of this machine is the old one.
+// stat is IPC_STAT with IPC_64. Without that flag, semctl(2) on this architecture uses the old layout of its
+// structure.
 const stat = 2 | 0x100
 
 // setStat is IPC_SET, with IPC_64.

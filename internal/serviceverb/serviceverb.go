@@ -14,6 +14,7 @@ func ForGroup(word, group string) string {
 	verb := strings.ToLower(word)
 	switch verb {
 	case "add", "remove", "start", "stop", "restart", "status", "logs", "move", "freeze", "thaw", "clear":
+		// This is a verb of clinit itself.
 	case "list", "ls", "list-units", "services", "groups", "resources":
 		return "clinit list"
 	case "up", "on", "enable", "online", "activate", "resume", "launch", "unmask":

@@ -30,6 +30,7 @@ const marker = fs.ModeSticky
 // Fill creates spare files until the pool has count of them.
 func (p Pool) Fill(count int) error { return p.fill(count, 1) }
 
+// fill is Fill with files of size bytes.
 func (p Pool) fill(count, size int) error {
 	if err := os.Mkdir(string(p), 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
@@ -51,11 +52,13 @@ func (p Pool) Write(path string, text []byte, mode fs.FileMode) error {
 	return p.replace(path, text, mode, false)
 }
 
+// replace implements Write. With pad, a spare file keeps its size: see overwrite.
 func (p Pool) replace(path string, text []byte, mode fs.FileMode, pad bool) error {
 	temp := path + ".new"
 	if err := p.prepare(temp, text, mode, pad); err != nil {
 		return err
 	}
+	// A plain rename would delete a spare file at path. Exchange the two files, so that it can return to the pool.
 	if isSpare(path) && rename(temp, path, unix.RENAME_EXCHANGE) == nil {
 		return p.Remove(temp)
 	}
@@ -90,8 +93,8 @@ func (p Pool) Remove(path string) error {
 	return os.Remove(path)
 }
 
-// MakeRoom calls create, which makes a socket or a directory. While the file system is full, MakeRoom deletes
-// a spare file and retries. It keeps half of them.
+// MakeRoom calls create, which makes a socket or a directory. While the file system is full, MakeRoom deletes a
+// spare file and retries. It deletes at most half of the spare files.
 func (p Pool) MakeRoom(create func() error) error {
 	err, files := create(), p.files()
 	for i := 0; errors.Is(err, syscall.ENOSPC) && i < len(files)/2; i++ {
@@ -122,7 +125,7 @@ func (p Pool) prepare(temp string, text []byte, mode fs.FileMode, pad bool) erro
 	return err
 }
 
-// files lists the spare files, least recently used first. The others may still have a reader.
+// files lists the spare files, least recently used first. A recently used one may still be open in a reader.
 func (p Pool) files() (paths []string) {
 	entries, _ := os.ReadDir(string(p)) // a missing pool is empty
 	for _, e := range entries {
@@ -140,6 +143,7 @@ func (p Pool) put(path string) error {
 	if stat.Nlink > 1 { // Create was interrupted, and the file is in use under its other name
 		return syscall.EMLINK
 	}
+	// The name begins with the time, which gives files its order.
 	return os.Rename(path, filepath.Join(string(p), fmt.Sprintf("%d.%d", time.Now().UnixNano(), stat.Ino)))
 }
 
@@ -173,7 +177,7 @@ func (j JSON) Overwrite(text []byte, mode fs.FileMode) error {
 	if err := overwrite(string(j), text, mode, true); err != nil || wasSpare {
 		return err
 	}
-	return os.Chmod(string(j), mode) // it is too small for the pool
+	return os.Chmod(string(j), mode) // remove the marker that overwrite has set: the file is too small for the pool
 }
 
 // Remove removes the file. Its room stays reserved for the next daemon.
@@ -202,7 +206,8 @@ func writeNew(path string, text []byte, mode fs.FileMode) error {
 	return err
 }
 
-// overwrite puts a text into a spare file. With pad, the file keeps all its pages, and otherwise the first one.
+// overwrite writes a text into an existing file, and marks it as a spare file. With pad, it appends spaces so that
+// the file keeps its size. Otherwise the file keeps at least one byte, and so its first page.
 func overwrite(path string, text []byte, mode fs.FileMode, pad bool) error {
 	f, err := os.OpenFile(path, os.O_WRONLY|syscall.O_NOFOLLOW, 0)
 	if err != nil {

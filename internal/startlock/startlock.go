@@ -1,13 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package startlock orders the mounts and the starts of heartbeats on a node against the stops that could undo them.
+// Package startlock keeps the stop of a heartbeat from interfering with a mount or a start that is in progress on
+// the same node.
 //
-// The references to a heartbeat have no names, so a stop cannot tell from them who needs it. These three rules fill that gap:
+// A region is the area of a volume to which the nodes write their heartbeats. Each user of a running region has a
+// reference to it. References have no names, so a stop cannot tell who needs the region. These three rules fill
+// that gap:
 //
-//   - A mount or a start holds a claim on its region. A stop by hand waits for it. It could otherwise take the mount's
-//     reference, and the mount.ocfs2 of ocfs2-tools would start the region again without our checks. See [Claim].
-//   - offline --force forbids claims, and cancels those that exist. So nothing starts behind its back. See [Forbid].
-//   - A start that relies on an older heartbeat makes programs wait as soon as that one stops. See [FollowStops].
+//   - A mount or a start holds a claim on its region, and a manual stop waits for that claim. The stop could
+//     otherwise drop the mount's reference, and the mount.ocfs2 of ocfs2-tools would start the region again without
+//     our checks. See [Claim].
+//   - offline --force forbids new claims, and cancels those that exist. So no region starts while it works. See
+//     [Forbid].
+//   - A start may rely on an older heartbeat that already knows the other nodes. As soon as that one stops, the
+//     start keeps programs from joining lock domains. See [FollowStops].
 //
 // Each state is a lock on a byte of one file, which the kernel releases when the process ends. In each rule, both sides
 // first take their own lock, and then test the other's. So at least one of them sees the other.
@@ -30,16 +36,17 @@ import (
 	"github.com/o2cb-go/o2cb/internal/rootpath"
 )
 
-// file also has the flock(2) of package operation, which is independent of locks on bytes. Only root can open it.
+// file carries the locks. Package operation also locks it with flock(2), which is independent of locks on bytes.
+// Only root can open it.
 const file = "run/o2cb/lock"
 
 // A span is a range of bytes in the file. All locks are shared, so several processes can be in one state.
 type span struct{ start, length int64 }
 
 var (
-	forbidden = span{start: 0, length: 1}
-	following = span{start: 1, length: 1}
-	allClaims = span{start: 2, length: 1 << 32}
+	forbidden = span{start: 0, length: 1}       // locked by Forbid
+	following = span{start: 1, length: 1}       // locked by FollowStops, until it has called dlmfs.MarkStarting
+	allClaims = span{start: 2, length: 1 << 32} // one byte for each checksum of a region's name
 )
 
 // claimOf returns the byte of a region. If two regions get the same one, a stop only waits longer.
@@ -83,14 +90,15 @@ func Forbid(root string) (allow func()) { return lock(root, forbidden) }
 // IsForbidden reports whether a process has called [Forbid].
 func IsForbidden(root string) bool { return isLocked(root, forbidden) }
 
-// FollowStops is for the start of a region, until done is called. As soon as any process makes programs wait with their
-// joins ([dlmfs.MarkStarting]), this one does so too, for the rest of its start.
+// FollowStops is called at the start of a region, and lasts until done is called. As soon as any process keeps
+// programs from joining lock domains ([dlmfs.MarkStarting]), this process does so too, for the rest of its start.
 //
 // Without this, the only older region could stop during the start. The new one would then be the first heartbeat, and a
 // program could form its lock domain alone before the kernel knows the other nodes.
 func FollowStops(root string) (done func()) {
 	unlock := lock(root, following)
 	unmark := func() {}
+	// Set the mark before unlocking, because AwaitFollowers takes the unlock as proof of the mark.
 	mark := func() {
 		unmark = dlmfs.MarkStarting(root)
 		unlock()
@@ -143,7 +151,8 @@ func onceTrue(condition func() bool, do func()) (stop func()) {
 	}
 }
 
-// lock takes a lock that belongs to the open file, so that it also counts for other goroutines. unlock may be called twice.
+// lock takes a shared lock on a span. The lock belongs to the open file, so other goroutines of this process see it
+// too. unlock may be called twice.
 func lock(root string, s span) (unlock func()) {
 	f, err := os.OpenFile(rootpath.JoinNoFollow(root, file), os.O_RDONLY|os.O_CREATE|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0o600)
 	if err != nil {
@@ -153,6 +162,7 @@ func lock(root string, s span) (unlock func()) {
 	return func() { _ = f.Close() }
 }
 
+// isLocked reports whether any process has locked a byte of the span. It returns false after an error.
 func isLocked(root string, s span) bool {
 	f, err := os.OpenFile(rootpath.JoinNoFollow(root, file), os.O_RDONLY|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0)
 	if err != nil {

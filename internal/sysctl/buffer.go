@@ -8,8 +8,8 @@ import (
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 )
 
-// SendBuffer is the size that the node manager's sockets need, in bytes. It holds about 20,000 requests to a
-// silent node, five times libo2dlm.DefaultMaxWaiters. See fault 21 in docs/kernel-faults.md.
+// SendBuffer is the size that the sockets of the kernel's cluster stack need, in bytes. It holds about 20,000
+// requests to a silent node, five times libo2dlm.DefaultMaxWaiters. See fault 21 in docs/kernel-faults.md.
 const SendBuffer = 2 << 20
 
 // The parameters that limit how much a TCP socket queues. The node manager's sockets have no descriptor, so

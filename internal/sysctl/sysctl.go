@@ -27,6 +27,7 @@ func Path(root, name string) string {
 // Source returns the last file that sets a parameter at boot, or "" if there is none. It reads the
 // kernel's command line and the files of sysctl.d(5).
 func Source(root, name string) string {
+	// A name in these files may be a glob pattern, and may use slashes in place of dots.
 	matches := func(pattern string) bool {
 		matched, _ := filepath.Match(Path("", pattern), Path("", name))
 		return matched
@@ -83,6 +84,7 @@ func Command(root, name, value string) string {
 	case source != "" && source != commandLine: // a package owns it, so use a name that sorts after it
 		file = "/etc/sysctl.d/" + strings.TrimSuffix(filepath.Base(source), ".conf") + "_o2cb.conf"
 	}
+	// If the file does not end with a line break, add one first.
 	if text, _ := os.ReadFile(filepath.Join(root, file)); len(text) > 0 && text[len(text)-1] != '\n' {
 		return "(echo; echo " + setting + ") >>" + shellword.Quote(file) + " && sysctl -w " + setting
 	}

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package tablecmd defines how a shell command of cltab(5) is run: its shell, variables and directory. The daemon,
-// its hook, a standby and "clinit add" all use it, so that a command means the same in each.
+// Package tablecmd defines how a shell command of cltab(5) is run: its shell, variables and directory. cltab is the
+// table of the service manager clinit. Each of its lines belongs to a group, and has a tag, a level and a command.
+//
+// The daemon, its hook, a standby and "clinit add" all use this package, so that a command means the same in each.
 package tablecmd
 
 import (
@@ -41,10 +43,12 @@ func (c Command) Export() string {
 // Unexport returns the Text in a result of Export.
 func Unexport(script string) string { return script[strings.IndexByte(script, '\n')+1:] }
 
-// Script returns the argument for /bin/sh -c, and the variables to add to the daemon's environment with Environment.
+// Script returns the argument for /bin/sh -c, and the variables to pass to [Environment] as added. daemon is the
+// environment of the daemon.
 func (c Command) Script(daemon []string) (script string, added []string) {
 	script = c.Text
 	added = append(c.Variables(), "PATH="+completePath(lookup(daemon, "PATH")))
+	// Pass the text in a variable, which keeps it off the command line.
 	if !c.Visible {
 		script = `eval "unset CLINIT_COMMAND; $CLINIT_COMMAND"`
 		added = append(added, "CLINIT_COMMAND="+c.Text)

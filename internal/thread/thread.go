@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package thread runs a function on a thread of its own, which it may change for good, as with
-// setns(2) and unshare(2). The thread ends with the function.
+// Package thread runs a function on a dedicated thread. The function may change that thread permanently, as with
+// setns(2) and unshare(2), because the thread ends when the function returns.
 package thread
 
 import (
@@ -18,7 +18,7 @@ func Go(run func()) {
 	go func() {
 		runtime.LockOSThread()
 		if linux.Gettid() != unix.Getpid() {
-			run()
+			run() // the goroutine ends while it is locked, so Go ends the thread too
 			return
 		}
 		// While this goroutine occupies the main thread, the next one gets another.

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package trust has the rule for files that root runs or obeys: the file and each folder above it
-// belong to root, and no other user can write them.
+// Package trust has the rule for files that root runs or takes its configuration from: the file and each folder
+// above it belong to root, and no other user can write them. A place is a file, folder or link on the way to such a
+// file.
 //
-// Check a file when it is used. The result then holds until root changes something, because only
-// root can.
+// Check a file when it is used. The result then holds until root changes something, because only root can.
 package trust
 
 import (
@@ -64,8 +64,9 @@ func Violations(root string, paths ...string) (all []*Violation) {
 	return all
 }
 
-// CheckAlone is like [CheckBelow], but ignores the folders and links on the way to an existing file or folder. It is for
-// callers that refuse a violation there, and only warn of the others.
+// CheckAlone is like [CheckBelow], but checks only the file or folder itself, which must exist. It ignores the
+// folders and links on the way. It is for callers that refuse a violation in the file, and only warn of one above
+// it.
 func CheckAlone(root, path string) error {
 	info, err := os.Stat(path)
 	if err != nil {
@@ -73,7 +74,7 @@ func CheckAlone(root, path string) error {
 	}
 	w := newWalk(root, path)
 	if v := cmp.Or(w.judge(path, info), w.judgeLast(path, info)); v != nil {
-		v.Mode &^= fs.ModeSticky // the folder is ours, so the fix is chmod
+		v.Mode &^= fs.ModeSticky // the folder is not a shared one such as /tmp, so Fix should advise chmod
 		return v
 	}
 	return nil
@@ -86,8 +87,8 @@ const (
 
 // walk resolves a path as the kernel does.
 type walk struct {
-	root, path string
-	user       int // who is trusted besides root
+	root, path string // the root of the machine's tree, and the path that is checked
+	user       int    // the ID of a user who is trusted besides root; 0 if there is none
 }
 
 func newWalk(root, path string) walk {
@@ -106,17 +107,17 @@ var inUserNamespace = sync.OnceValue(func() bool {
 	return err == nil && strings.Join(strings.Fields(string(text)), " ") != "0 0 4294967295"
 })
 
-// follow checks each folder and link on the way, and the last file. It ends at a name that is missing
-// or hidden: the caller's own access reports that.
+// follow checks each folder and link on the way, and the last file. It stops at a name that is missing or that it
+// may not look up. The caller's own access reports that error.
 func (w walk) follow(path string) *Violation {
 	dir := "/"
 	rest := strings.Split(path, "/")
 	links := 0
-	parent, err := os.Lstat(dir)
+	dirInfo, err := os.Lstat(dir)
 	if err != nil {
 		return nil
 	}
-	if v := w.judge(dir, parent); v != nil {
+	if v := w.judge(dir, dirInfo); v != nil {
 		return v
 	}
 	for len(rest) > 0 && links <= maxLinks {
@@ -130,7 +131,7 @@ func (w walk) follow(path string) *Violation {
 			return v
 		}
 		if info.Mode().Type() != fs.ModeSymlink {
-			dir, parent = place, info
+			dir, dirInfo = place, info
 			continue
 		}
 		target, err := os.Readlink(place)
@@ -140,9 +141,11 @@ func (w walk) follow(path string) *Violation {
 		if links++; filepath.IsAbs(target) {
 			dir = "/"
 		}
+		// Continue with the link's target. The "." makes the next round read dirInfo again, in case dir has
+		// changed.
 		rest = append([]string{"."}, append(strings.Split(target, "/"), rest...)...)
 	}
-	return w.judgeLast(dir, parent)
+	return w.judgeLast(dir, dirInfo)
 }
 
 // judgeLast refuses a path that ends in a sticky folder, or at a name that is missing there. Any user can add names to it.
@@ -170,11 +173,13 @@ func (w walk) judge(place string, info fs.FileInfo) *Violation {
 	return nil
 }
 
-// isWritable reports whether a mode lets others write. Ubuntu's logger needs its access to /var/log.
+// isWritable reports whether a mode lets other users write. The group of /var/log does not count, because Ubuntu's
+// logger needs that access.
 func (w walk) isWritable(place string, mode fs.FileMode) bool {
 	return mode&0o002 != 0 || mode&othersWrite != 0 && place != filepath.Join(w.root, "var/log")
 }
 
+// systemFolder matches the folders for Violation.system.
 var systemFolder = lazy.Regexp(`^/(?:|etc(?:/default|/sysconfig|/hanfs|/ocfs2.*)?|s?bin|run|usr(?:/local)?(?:/s?bin|/lib)?|var(?:/lib(?:/clinit)?)?)$`)
 
 func (w walk) violation(place string, owner int, mode fs.FileMode) *Violation {
@@ -256,10 +261,13 @@ func (v *Violation) isShared() bool {
 	return v.Owner == 0 && v.Mode.IsDir() && v.Mode&fs.ModeSticky != 0
 }
 
+// The rest of this file finds the files that a shell command runs, so that callers can check them.
+
 var (
-	// opaque finds quoted text, redirections and comments. Quoted text may be run by another user, as after su -c, and
-	// may be a password.
-	opaque     = lazy.Regexp(`\\.|'[^']*'|"(?:\\.|[^"\\])*"|\x60[^\x60]*\x60|(?:&>|[<>])[<>&]?\s*[^\s;&|()'"]*|\s#.*`)
+	// opaque matches the text that Files must not search: quoted text, redirections and comments. Quoted text may
+	// be run by another user, as after su -c, and may be a password.
+	opaque = lazy.Regexp(`\\.|'[^']*'|"(?:\\.|[^"\\])*"|\x60[^\x60]*\x60|(?:&>|[<>])[<>&]?\s*[^\s;&|()'"]*|\s#.*`)
+	// quotedPath matches a quoted absolute path without special characters, which is searched all the same.
 	quotedPath = lazy.Regexp(`^['"]/[^'"$\x60\\;&|()]*['"]$`)
 	// prefix matches the words before a program: those of the shell, and programs that run another one as the same
 	// user, with their options, numbers and signals.
@@ -271,7 +279,8 @@ var (
 // the script of an interpreter, and the file of Docker Compose. It leaves out what only the shell can know, such as
 // the values of variables.
 func Files(line string) (paths []string) {
-	// NUL keeps a quoted path in one word, and no command has one.
+	// Remove the opaque text. Quoted text becomes "$", which is skipped like a variable. In a quoted path, NUL
+	// stands for each space, so that the path stays one word. No command contains a NUL.
 	line = opaque().ReplaceAllStringFunc(line, func(text string) string {
 		switch {
 		case quotedPath().MatchString(text):
@@ -281,12 +290,13 @@ func Files(line string) (paths []string) {
 		}
 		return " "
 	})
-	dir := ""
+	dir := "" // the directory after the last cd; "" if it is unknown
 	for command := range strings.FieldsFuncSeq(line, func(r rune) bool { return strings.ContainsRune(";&|(", r) }) {
 		words := commandWords(command)
 		for i, word := range namedFiles(words) {
 			switch {
 			case strings.ContainsAny(word, "$*?~"):
+				// Only the shell knows what this expands to.
 			case filepath.IsAbs(word):
 				paths = append(paths, word)
 			case i == 0 && !strings.Contains(word, "/"):
@@ -307,7 +317,8 @@ func Files(line string) (paths []string) {
 	return paths
 }
 
-// commandWords returns a simple command from its program on.
+// commandWords returns the words of a simple command, beginning with the program that does the work. It skips
+// assignments, keywords, and wrappers such as nice, flock and "o2cb_ctl lock".
 func commandWords(command string) []string {
 	words := strings.Fields(command)
 	for i, word := range words {
@@ -317,7 +328,8 @@ func commandWords(command string) []string {
 		switch name := filepath.Base(words[0]); {
 		case words[0] != "." && prefix().MatchString(words[0]):
 			words = words[1:]
-		case name == "flock": // its options, and the lock file
+		case name == "flock":
+			// Skip the word flock, its options, and the lock file that follows them.
 			words = words[min(len(words), 2+slices.IndexFunc(words[1:], func(word string) bool {
 				return !prefix().MatchString(word)
 			})):]
@@ -330,21 +342,25 @@ func commandWords(command string) []string {
 	return nil
 }
 
-// namedFiles returns the program of a command, followed by the arguments that it obeys.
+// namedFiles returns the program of a command, followed by its script or its files of Docker Compose.
 func namedFiles(words []string) (files []string) {
 	if len(words) == 0 {
 		return nil
 	}
 	name, files := filepath.Base(words[0]), []string{words[0]}
+	// words[i] is the word before word.
 	for i, word := range words[1:] {
 		switch {
 		case name == "docker-compose" || name == "docker" && words[1] == "compose":
+			// After "logs", -f means --follow.
 			if words[i] == "-f" && !slices.Contains(words[:i], "logs") || words[i] == "--file" {
 				files = append(files, word)
 			}
 		case !interpreter().MatchString(name), word == "-c" && !strings.HasSuffix(name, "sh"), word == "-m":
+			// The program is no interpreter, or its code is inline or a module.
 			return files
 		case word != "" && word[0] != '-' && strings.ContainsAny(word, "/."):
+			// The first argument that looks like a path is the script.
 			return append(files, word)
 		}
 	}

@@ -27,6 +27,7 @@ func (u Unit) Enabled() bool {
 func (u Unit) Aliases() (aliases []string) {
 	_, instance := split(u.Name)
 	for _, alias := range u.names("Install.Alias") {
+		// The alias of a template, such as a@.service, gets this unit's instance.
 		if prefix, _ := split(alias); stem(alias) == prefix+"@" {
 			alias = stem(alias) + instance + filepath.Ext(alias)
 		}
@@ -37,8 +38,9 @@ func (u Unit) Aliases() (aliases []string) {
 	return aliases
 }
 
-// Triggers returns the sockets, timers and paths that start a service, as far as the service names them or has no
-// other way to start. An equal name alone is not enough: mariadb.socket and ssh.socket are optional.
+// Triggers returns the sockets, timers and paths that start this service. It considers those that the service
+// names. It considers those with the same name only if the service cannot be enabled itself, because mariadb.socket
+// and ssh.socket, for example, are optional.
 func (u Unit) Triggers() []string {
 	candidates := u.names("Unit.After", "Unit.Wants", "Unit.Requires",
 		"Unit.BindsTo", "Service.Sockets", "Install.Also")
@@ -55,7 +57,8 @@ func (u Unit) Triggers() []string {
 
 func triggerTypes() []string { return []string{".socket", ".timer", ".path"} }
 
-// activates returns the one unit that a trigger starts, or "".
+// activates returns the one unit that a trigger starts. It returns "" for a missing trigger, and for a socket that
+// starts an instance for each connection.
 func (u Unit) activates() string {
 	if !u.exists() || u.IsTrue("Socket.Accept") {
 		return ""

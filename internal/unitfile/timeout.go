@@ -22,6 +22,7 @@ func ParseTimeout(text string) (timeout time.Duration, ok bool) {
 		return NoTimeout, true
 	}
 	var sum float64
+	// Run at least once, so that an empty text is an error.
 	for first := true; first || text != ""; first = false {
 		part := spanPart().FindStringSubmatch(text)
 		if part == nil {

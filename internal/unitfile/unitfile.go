@@ -31,8 +31,8 @@ type Unit struct {
 	Incomplete bool
 
 	root  string
-	words map[string][]string // by "Section.Key"
-	last  map[string]Setting
+	words map[string][]string // the words of all assignments, by "Section.Key"
+	last  map[string]Setting  // the last assignment, by "Section.Key"
 }
 
 // Read reads a unit below root. A missing or masked unit has no settings.
@@ -70,8 +70,10 @@ func (u Unit) Last(key string) Setting { return u.last[key] }
 // Words returns the words of all assignments of a list, such as "Service.Environment", without double quotes.
 func (u Unit) Words(key string) []string { return slices.Clone(u.words[key]) }
 
+// read reads a unit from dirs, which are in the order of their precedence. For generated, see ReadGenerated.
 func read(root, name string, dirs []string, generated bool) Unit {
 	u := Unit{Name: name, root: root, words: make(map[string][]string), last: make(map[string]Setting)}
+	// Look under the unit's own name, then that of its template, and then that of its type, as in mount.d.
 	names := []string{name}
 	if prefix, instance := split(name); instance != "" {
 		names = append(names, prefix+"@"+filepath.Ext(name))
@@ -79,6 +81,7 @@ func read(root, name string, dirs []string, generated bool) Unit {
 	if generated {
 		names = append(names, strings.TrimPrefix(filepath.Ext(name), "."))
 	}
+	// Of several drop-ins with one file name, only the first counts.
 	dropIns := make(map[string]string)
 	for _, name := range names {
 		for _, dir := range dirs {
@@ -103,11 +106,13 @@ func read(root, name string, dirs []string, generated bool) Unit {
 	return u
 }
 
+// exists reports whether the unit's files have any setting.
 func (u Unit) exists() bool { return len(u.words) > 0 }
 
 // stem returns the name of a unit without its type.
 func stem(name string) string { return strings.TrimSuffix(name, filepath.Ext(name)) }
 
+// split returns the parts of a name such as prefix@instance.service. The instance is "" if there is none.
 func split(name string) (prefix, instance string) {
 	prefix, instance, _ = strings.Cut(stem(name), "@")
 	return prefix, instance
@@ -134,7 +139,7 @@ func (u *Unit) parse(path string) {
 		switch key = section + "." + strings.TrimSpace(key); {
 		case strings.HasPrefix(line, "["):
 			section = strings.Trim(line, "[]")
-		case isSetting && value == "":
+		case isSetting && value == "": // an empty assignment resets the setting
 			u.words[key], u.last[key] = nil, Setting{}
 		case isSetting:
 			u.last[key] = Setting{strings.TrimSpace(value), path}
@@ -143,7 +148,8 @@ func (u *Unit) parse(path string) {
 	}
 }
 
-// names returns the unit names in some settings.
+// names returns the unit names in some settings. It omits paths, and names with a specifier that parse does not
+// expand.
 func (u Unit) names(keys ...string) (all []string) {
 	for _, key := range keys {
 		all = append(all, u.words[key]...)

@@ -39,7 +39,7 @@ func Open(t testing.TB, path string) (f *os.File, err error) {
 		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
 		defer func() { _, _ = unix.Setfsuid(0), unix.Setfsgid(os.Getegid()) }()
-		// Unlike the other calls, these change one thread. The second also drops its rights over files.
+		// Unlike setuid(2), these calls change only this thread. Setfsuid also drops its capabilities over files.
 		_, _ = unix.Setfsgid(Nobody), unix.Setfsuid(Nobody)
 		f, err = os.Open(path)
 	}()

@@ -12,25 +12,30 @@ import (
 	"github.com/o2cb-go/o2cb/internal/libvirt/guestlock"
 )
 
-// Boot is the next boot of a guest.
+// This file computes the XML for the next boot of a guest: its definition, with the changes that the record has.
+// check.go decides whether that boot is safe.
+
+// Boot is the next boot of a guest. [Resolve] returns it.
 type Boot struct {
 	XML     []byte           // the definition with the recorded disks
-	Domain  guestlock.Domain // of XML
-	Changes []string         // how XML differs from the definition
+	Domain  guestlock.Domain // XML, parsed
+	Changes []string         // how XML differs from the definition, as sentences for the administrator
 
 	*guest
 	pairs map[*disk]*disk // the recorded disk of each disk of the definition
 	added []*disk         // the plugged disks that the definition lacks
-	doubt *Refusal        // the first change that cannot be made
+	doubt *Refusal        // the first reason to refuse the boot, or nil
 }
 
-// Resolve merges a guest's definition with its record. It blocks while a volume does.
+// Resolve merges a guest's definition with its record. It blocks while a volume does not respond.
 func Resolve(h guestlock.Host, definition []byte) (*Boot, error) {
 	g, err := open(h, definition)
 	if err != nil {
 		return nil, err
 	}
 	b := &Boot{XML: definition, Domain: g.domain, guest: g}
+	// Pair each disk of the definition with the recorded disk that has its image, or has had it. Prefer one with
+	// the same target.
 	replaced := func(d, r *disk) bool { return slices.Contains(r.Former, d.Image) }
 	b.pairs, b.added = pair(g.disks, g.Disks,
 		func(d, r *disk) bool { return d.Target == r.Target && (sameImage(d, r) || replaced(d, r)) }, sameImage, replaced)
@@ -57,19 +62,22 @@ func (b *Boot) note(format string, args ...any) {
 	b.Changes = append(b.Changes, fmt.Sprintf(format, args...))
 }
 
+// refuse records a reason to refuse the boot. Only the first reason is kept.
 func (b *Boot) refuse(target, format string, args ...any) {
 	b.doubt = cmp.Or(b.doubt, &Refusal{Disk: target, Cause: fmt.Sprintf(format, args...)})
 }
 
+// untrusted ends the cause of a refusal that is due to a tainted record.
 const untrusted = ", but other users can change that record"
 
-// update makes a disk of the definition match the record.
+// update makes the disk d of the definition match its recorded disk r.
 func (b *Boot) update(d, r *disk) {
 	isFormerImage := func(image string) bool {
 		return slices.Contains(r.Former, image) && !slices.Contains(r.Backing, image)
 	}
 	switch {
 	case b.Tainted && !d.writable():
+		// Ignore a tainted record for a read-only, shareable or removable disk.
 	case r.State == detached && b.Tainted:
 		b.refuse(d.Target, "%s was detached"+untrusted, d.Target)
 	case r.State == detached:
@@ -81,6 +89,7 @@ func (b *Boot) update(d, r *disk) {
 	case !sameImage(d, r):
 		b.redirect(d, r)
 	case slices.ContainsFunc(d.Backing, isFormerImage):
+		// The image is the same, but the definition lists a backing file that has left its chain.
 		if d.element.Remove("backingStore"); !b.Tainted {
 			recorded, _ := guestlock.ParseElement([]byte(r.XML)) // without it, libvirt reads the chain from the images
 			d.element.Children = append(d.element.Children, recorded.All("backingStore")...)
@@ -89,11 +98,13 @@ func (b *Boot) update(d, r *disk) {
 	}
 }
 
-// redirect gives a disk the image that has replaced its own.
+// redirect replaces the image of d in the XML with the image that r has recorded.
 func (b *Boot) redirect(d, r *disk) {
 	recorded, err := guestlock.ParseElement([]byte(r.XML))
 	switch {
 	case b.Tainted && b.leadsTo(r.Image, d.Image):
+		// The header of the image confirms the tainted record. Take only the file's name from the record, and none
+		// of its XML.
 		recorded, _ = guestlock.ParseElement([]byte("<disk type='file'><driver type='qcow2'/><source/></disk>"))
 		recorded.First("source").SetAttr("file", r.Image)
 	case b.Tainted || err != nil:
@@ -126,7 +137,7 @@ func allowMissingMedium(e *guestlock.Element, r *disk) {
 	}
 }
 
-// add adds a disk that was plugged in.
+// add adds a recorded disk to the XML. The disk was plugged in while the guest ran.
 func (b *Boot) add(r *disk) {
 	e, err := guestlock.ParseElement([]byte(r.XML))
 	switch devices := b.root.First("devices"); {
@@ -141,16 +152,16 @@ func (b *Boot) add(r *disk) {
 	}
 }
 
-// Begin is called before the boot. The record then forgets each change that the definition has caught up with, so that
-// a later edit can undo it.
+// Begin updates the record before the boot. The record forgets each change that the administrator has since made in
+// the definition too. Otherwise the record would override a later edit that undoes the change.
 func (b *Boot) Begin() error {
-	if b.Serial == 0 || b.Tainted {
+	if b.Serial == 0 || b.Tainted { // there is no record, or it cannot be trusted
 		return nil
 	}
 	return b.change(func() {
-		named := map[*disk]bool{}
+		inDefinition := map[*disk]bool{}
 		for d, r := range b.pairs {
-			named[r] = true
+			inDefinition[r] = true
 			if r.State == plugged {
 				r.State = defined
 			}
@@ -159,14 +170,16 @@ func (b *Boot) Begin() error {
 			}
 		}
 		for _, r := range b.Disks {
-			if r.State == detached && !named[r] {
+			if r.State == detached && !inDefinition[r] {
 				r.State = unused
 			}
 		}
 	})
 }
 
-// Accept makes the definition count for some disks, or for all if it names none. It returns what the guest gives up.
+// Accept ends a refusal: it changes the record to match the definition, for the disks with these targets, or for
+// all if there are none. Each of the steps is a sentence about something that the guest stops using. With dryRun,
+// it writes nothing.
 func Accept(h guestlock.Host, definition []byte, targets []string, dryRun bool) (steps []string, err error) {
 	b, err := Resolve(h, definition)
 	if err != nil {
@@ -180,22 +193,23 @@ func Accept(h guestlock.Host, definition []byte, targets []string, dryRun bool) 
 			b.domain.Name, strings.Join(hosts, " and ")))
 	}
 	root, _ := guestlock.ParseElement(definition) // Resolve has edited its own copy
-	fresh := disksOf(h, root)
+	unmerged := disksOf(h, root)
 	for _, target := range targets {
-		if !slices.ContainsFunc(slices.Concat(fresh, b.added), func(d *disk) bool { return d.Target == target }) {
+		if !slices.ContainsFunc(slices.Concat(unmerged, b.added), func(d *disk) bool { return d.Target == target }) {
 			return nil, fmt.Errorf("%s has no disk %q: name a disk as in <target dev=…>", b.domain.Name, target)
 		}
 	}
 	chosen := func(d *disk) bool { return len(targets) == 0 || slices.Contains(targets, d.Target) }
-	for _, d := range fresh {
+	for _, d := range unmerged {
 		if chosen(d) && b.hasWrongFormat(d) {
 			return nil, fmt.Errorf("%s is a qcow2 image: change the driver type of %s from raw to qcow2",
 				d.Image, d.Target)
 		}
 	}
 	edit := func() {
+		// images maps the image of each accepted disk to its target.
 		images := map[string]string{}
-		for i, d := range fresh {
+		for i, d := range unmerged {
 			if chosen(d) {
 				steps = append(steps, b.accept(d, b.pairs[b.disks[i]])...)
 				images[d.Image] = d.Target
@@ -208,12 +222,13 @@ func Accept(h guestlock.Host, definition []byte, targets []string, dryRun bool) 
 			}
 		}
 		b.restamp(nil, nil)
+		// With a stamp, an overlay no longer causes a refusal, unless it is written again.
 		for overlay := range b.overlays(images) {
 			b.Stamps[overlay] = stamp(overlay)
 			steps = append(steps, "the overlay "+overlay+" is ignored, and becomes invalid at the next boot")
 		}
 		if len(targets) == 0 {
-			b.Seen = b.older
+			b.Seen = b.older // this ends a refusal that is due to a start by an older version
 		}
 	}
 	if dryRun {
@@ -224,9 +239,12 @@ func Accept(h guestlock.Host, definition []byte, targets []string, dryRun bool) 
 	return steps, err
 }
 
-// accept puts a disk of the definition in place of its recorded disk r, which may be nil.
+// accept stores the disk d of the definition in the record, in place of r. r is nil if the record does not know the
+// image of d.
 func (b *Boot) accept(d, r *disk) (steps []string) {
-	for _, other := range b.Disks { // an image that the record does not know continues the disk of its name
+	// An unknown image takes over the history of the recorded disk with the same target, unless that is paired with
+	// another disk.
+	for _, other := range b.Disks {
 		hasSameName := other.State == defined && other.Target == d.Target
 		if r == nil && hasSameName && !slices.Contains(slices.Collect(maps.Values(b.pairs)), other) {
 			r = other

@@ -20,16 +20,20 @@ import (
 	"github.com/o2cb-go/o2cb/internal/trust"
 )
 
+// This file decides whether a boot could lose data, because the guest would write to an image that lacks its latest
+// writes. Each check stores its finding in Boot.doubt.
+
 // Refusal says why a boot could lose data.
 type Refusal struct {
-	Cause string
+	Cause string // a sentence for the administrator
 	Disk  string // the target of the disk; empty if the doubt is about all disks
 
 	hint   string // which images to consider
 	rescue string // what to do instead, while the guest runs
 }
 
-// Fix says how to end the refusal. file is the guest's definition, and editor says how to change it.
+// Fix returns the advice for the administrator. file is the path of the guest's definition. editor follows it in
+// the text, and may say how to change that file.
 func (r *Refusal) Fix(file, editor string) string {
 	if r.rescue != "" {
 		return r.rescue
@@ -45,7 +49,8 @@ func (r *Refusal) Fix(file, editor string) string {
 	return fix
 }
 
-// Check returns why the boot could lose data, or nil. While the guest runs, it skips what a backup in progress would cause.
+// Check returns why the boot could lose data, or nil. running says that the guest runs now. Check then skips the
+// checks that a backup in progress would fail.
 func (b *Boot) Check(running bool) *Refusal {
 	if b.damage != nil {
 		b.doubt = &Refusal{Cause: "the record of its disks cannot be used: " + b.damage.Error()}
@@ -55,12 +60,13 @@ func (b *Boot) Check(running bool) *Refusal {
 		return nil
 	}
 	refusal := *b.doubt
+	// As a hint, list the images that the guest has last used and that the definition does not name.
 	var lacks []string
 	for _, d := range slices.Concat(b.disks, b.added) {
 		r := cmp.Or(b.pairs[d], d)
-		isMissing := !sameImage(d, r) || r.State == plugged && d == r
+		isMissing := !sameImage(d, r) || r.State == plugged && d == r // d == r for a disk of b.added
 		isFixedDisk := r.inUse() && !r.Removable
-		isInDoubt := cmp.Or(refusal.Disk, d.Target) == d.Target
+		isInDoubt := cmp.Or(refusal.Disk, d.Target) == d.Target // a refusal without a Disk is about all disks
 		if isMissing && isFixedDisk && isInDoubt {
 			lacks = append(lacks, r.Image)
 		}
@@ -71,13 +77,14 @@ func (b *Boot) Check(running bool) *Refusal {
 	return &refusal
 }
 
-// checkImages checks each image that the guest would write.
+// checkImages checks each image that the guest would write, and sets b.doubt if one is unsafe.
 func (b *Boot) checkImages(running bool) {
 	images := map[string]string{} // the target of each image that the guest will write
 	for _, d := range b.disks {
 		r := b.pairs[d]
 		switch {
 		case r == nil:
+			// The record does not know the disk, so the definition applies.
 			r = d
 		case r.State == detached:
 			continue
@@ -116,12 +123,14 @@ func (b *Boot) checkImages(running bool) {
 		}
 		return
 	}
+	// The remaining checks could fail merely because a backup or a block job is in progress.
 	for _, r := range b.Disks {
 		if target, used := images[r.Image]; used && r.Mirror != "" {
 			b.refuse(target, "its host failed while a block job copied %s to %s. The first file is current, unless the job has pivoted. "+
 				"The second one can have another driver type", r.Image, r.Mirror)
 		}
 	}
+	// A guest that has run before may have made a snapshot that the record has missed.
 	if b.doubt == nil && (b.ran || b.Serial > 0) {
 		for overlay, image := range b.overlays(images) {
 			b.doubt = &Refusal{Cause: overlay + " is an overlay of " + image + ", and can have newer data", Disk: images[image],
@@ -134,19 +143,20 @@ func (b *Boot) checkImages(running bool) {
 // administrator may have restored one, and expects the guest to use it.
 func (b *Boot) checkOlderImages(d, r *disk) {
 	for _, image := range append([]string{d.Image}, r.Backing...) {
-		then, known := b.Stamps[image]
+		recorded, known := b.Stamps[image]
 		if !known && image == d.Image && !b.usesImage(image) {
-			then = deleted // older versions drop the stamp of a deleted file
+			recorded = deleted // older versions drop the stamp of a deleted file
 		}
-		now := stamp(image)
-		changed := now != "" && then != "" && now != then
+		current := stamp(image)
+		changed := current != "" && recorded != "" && current != recorded
 		if changed && image != r.Image {
 			b.refuse(d.Target, "%s has changed since %s last used %s", image, d.Target, r.Image)
 		}
 	}
 }
 
-// checkImage checks an image that the record has chosen.
+// checkImage refuses an image that the record has chosen if it is missing, or if its path may now mean other data.
+// That applies to a device without a stable name, and to a local file of another host.
 func (b *Boot) checkImage(target string, r *disk) {
 	if r.Removable || !filepath.IsAbs(r.Image) {
 		return
@@ -176,22 +186,25 @@ func (b *Boot) Unrecorded(live guestlock.Live) (images []string) {
 	return images
 }
 
-// Verify is Check for a start that uses the definition as it is, such as virsh start.
+// Verify is like [Boot.Check] for a start that uses the definition as it is, such as virsh start. It refuses a
+// definition that names a replaced image, because nothing will correct that.
 func Verify(h guestlock.Host, definition []byte) (*Refusal, error) {
 	b, err := Resolve(h, definition)
 	if err != nil {
 		return nil, err
 	}
-	b.doubt, b.added = nil, nil // to lack a disk loses no data
+	b.doubt, b.added = nil, nil // a start without a plugged disk loses no data
 	for _, d := range b.disks {
 		switch r := b.pairs[d]; {
 		case !d.writable():
 			delete(b.pairs, d)
 		case r == nil:
+			// The record does not know the image, so the administrator has chosen it.
 		case !sameImage(d, r):
 			b.refuse(d.Target, "%s last used %s, but this definition names the older image %s",
 				d.Target, r.Image, d.Image)
 		case r.State == detached:
+			// This start attaches the disk again. Check would skip it in the state detached.
 			r.State = unused
 		}
 	}
@@ -207,8 +220,9 @@ const (
 	maxChain  = 200 // libvirt's own limit
 )
 
-// leadsTo reports whether a file is an overlay of an image, directly or through others. A user who can
-// write one of them must be able to replace the image too.
+// leadsTo reports whether a file is an overlay of an image, directly or through other overlays. Each overlay must
+// be on OCFS2, and either in the folder of the image or in one that only root can change. A user who can create
+// such an overlay could thus replace the image too.
 func (g *guest) leadsTo(overlay, image string) bool {
 	for range maxChain {
 		if _, shared, _ := g.host.VolumeOf(overlay); !shared || stamp(overlay) == "" || overlay != realPath(overlay) {
@@ -225,29 +239,33 @@ func (g *guest) leadsTo(overlay, image string) bool {
 	return false
 }
 
-// overlays returns the files that can have newer data than one of the images, each with its image. It searches the
-// folders in which the guest has had images, and then its volumes from the top.
+// overlays searches for files that can have newer data than one of the images, and maps each to that image. images
+// maps the path of each image to its target.
+//
+// It reads the whole of each folder in which the guest has had images. It then searches the guest's volumes breadth
+// first, but examines only maxSearch more entries.
 func (g *guest) overlays(images map[string]string) map[string]string {
-	var near []string
+	var imageDirs []string
 	for _, d := range slices.Concat(g.disks, g.Disks) {
 		for _, image := range append([]string{d.Image}, d.Former...) {
 			_, shared, _ := g.host.VolumeOf(image)
-			if shared && !d.Removable && !slices.Contains(near, filepath.Dir(image)) {
-				near = append(near, filepath.Dir(image))
+			if shared && !d.Removable && !slices.Contains(imageDirs, filepath.Dir(image)) {
+				imageDirs = append(imageDirs, filepath.Dir(image))
 			}
 		}
 	}
-	dirs := slices.Clone(near)
+	dirs := slices.Clone(imageDirs)
 	for _, v := range g.volumes {
 		if !slices.Contains(dirs, v.Dir) {
 			dirs = append(dirs, v.Dir)
 		}
 	}
 	found, rawImages := map[string]string{}, sync.OnceValue(g.rawImages)
+	// The list grows during the loop, as subfolders are found.
 	for i, budget := 0, maxSearch; i < len(dirs); i++ {
 		limit := budget
-		if i < len(near) {
-			limit = -1
+		if i < len(imageDirs) {
+			limit = -1 // all entries
 		} else if budget <= 0 {
 			break
 		}
@@ -258,11 +276,12 @@ func (g *guest) overlays(images map[string]string) map[string]string {
 		for _, entry := range entries {
 			path := filepath.Join(dirs[i], entry.Name())
 			mayHoldImages := entry.IsDir() && entry.Name() != ".o2cb-guests"
-			if mayHoldImages && !slices.Contains(dirs[:len(near)], path) && len(dirs) < maxSearch {
+			if mayHoldImages && !slices.Contains(dirs[:len(imageDirs)], path) && len(dirs) < maxSearch {
 				dirs = append(dirs, path)
 			} else if entry.Type().IsRegular() {
 				image, _ := readHeader(path)
 				namesImage := image != "" && images[image] != ""
+				// A guest can write a qcow2 header to its raw disk, so a raw image is never an overlay.
 				if namesImage && g.isNewer(path, image) && !rawImages()[path] {
 					found[path] = image
 				}
@@ -285,10 +304,12 @@ func list(dir string, limit int) []os.DirEntry {
 
 // isNewer reports whether an overlay can have newer data than its image.
 func (g *guest) isNewer(overlay, image string) bool {
-	if then, known := g.Stamps[overlay]; known && (then == "" || then == stamp(overlay)) {
+	// An overlay is harmless if it is unchanged since it was stamped, or if its stamp is empty, as for the file of
+	// a backup job.
+	if recorded, known := g.Stamps[overlay]; known && (recorded == "" || recorded == stamp(overlay)) {
 		return false
 	}
-	upper, err := os.Stat(overlay)
-	lower, failed := os.Stat(image)
-	return err == nil && (failed != nil || lower.ModTime().Sub(upper.ModTime()) < staleAfter)
+	overlayInfo, err := os.Stat(overlay)
+	imageInfo, imageErr := os.Stat(image)
+	return err == nil && (imageErr != nil || imageInfo.ModTime().Sub(overlayInfo.ModTime()) < staleAfter)
 }

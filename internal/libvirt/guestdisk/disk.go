@@ -23,12 +23,12 @@ const (
 
 // disk is a disk of a definition, of a running guest or of a record.
 type disk struct {
-	Target    string   `json:"target"`
-	Image     string   `json:"image"`             // empty for a drive without a medium
-	Backing   []string `json:"backing,omitempty"` // the images behind Image
-	Former    []string `json:"former,omitempty"`  // the images that Image has replaced, oldest first
-	Mirror    string   `json:"mirror,omitempty"`  // the target of a block job that can pivot at any moment
-	Removable bool     `json:"removable,omitempty"`
+	Target    string   `json:"target"`              // its name in the guest, such as vda
+	Image     string   `json:"image"`               // empty for a drive without a medium
+	Backing   []string `json:"backing,omitempty"`   // the images behind Image
+	Former    []string `json:"former,omitempty"`    // the images that Image has replaced, oldest first
+	Mirror    string   `json:"mirror,omitempty"`    // the target of a block job that can pivot at any moment
+	Removable bool     `json:"removable,omitempty"` // a CD or a floppy
 	State     state    `json:"state,omitempty"`
 	XML       string   `json:"xml,omitempty"` // the element, without what belongs to one QEMU
 
@@ -36,6 +36,7 @@ type disk struct {
 	format  string             // of Image; empty in a record
 }
 
+// inUse reports whether the guest had the disk when it last ran.
 func (d *disk) inUse() bool { return d.State == defined || d.State == plugged }
 
 // writable reports whether the disk has data that only this guest writes.
@@ -85,28 +86,33 @@ func realPath(path string) string {
 	return filepath.Join(realPath(filepath.Dir(path)), filepath.Base(path))
 }
 
-// portable strips a running disk's element, so that any host can boot it.
+// portable removes from the element of a running disk what belongs to one QEMU, so that any host can boot it. It
+// returns the result as XML.
 func portable(e *guestlock.Element) string {
 	e.Remove("privateData", "diskSecretsPlacement", "dataStore", "mirror")
 	e.Children = slices.DeleteFunc(e.Children, func(c *guestlock.Element) bool {
 		return c.Name == "alias" || c.Name == "address"
 	})
-	secret := false
+	backingHasSecret := false
 	for layer := e; layer != nil; layer = layer.First("backingStore") {
 		layer.SetAttr("index", "")
 		for _, source := range layer.All("source") {
 			source.SetAttr("index", "")
 			source.SetAttr("tlsFromConfig", "")
-			secret = secret || layer != e && source.First("*/secret") != nil
+			backingHasSecret = backingHasSecret || layer != e && source.First("*/secret") != nil
 		}
 	}
-	if !secret { // libvirt then reads the chain from the images, which stay right when a block job changes it
+	// Keep the backing chain only if it names a secret. Otherwise libvirt reads the chain from the images, whose
+	// headers stay correct when a block job changes it.
+	if !backingHasSecret {
 		e.Remove("backingStore")
 	}
 	return e.String()
 }
 
-// pair gives each disk one of the recorded disks, by the first rule that finds one. It also returns the recorded disks that are left.
+// pair maps each of the disks to at most one recorded disk, and returns the recorded disks that are left over. The
+// rules are in order of preference: each is tried for all disks before the next one. A removable disk is paired
+// only with a removable disk of the same target.
 func pair(disks, recorded []*disk, rules ...func(d, r *disk) bool) (map[*disk]*disk, []*disk) {
 	pairs, left := map[*disk]*disk{}, slices.Clone(recorded)
 	for _, rule := range rules {
@@ -129,7 +135,8 @@ func sameImage(d, r *disk) bool { return d.Image == r.Image }
 // maxFormer bounds the history of a disk that gets a new overlay each night.
 const maxFormer = 200
 
-// succeed gives d the history of a recorded disk, which may be nil.
+// succeed makes d the successor of the recorded disk r, which may be nil. It sets d.Former to the former images of
+// r, the backing files of d, and the image of r, without duplicates and without d's own image.
 func (d *disk) succeed(r *disk) {
 	former := slices.Clone(d.Backing)
 	if slices.Reverse(former); r != nil {
@@ -140,10 +147,13 @@ func (d *disk) succeed(r *disk) {
 			d.Former = append(d.Former, image)
 		}
 	}
-	if d.Removable && len(d.Former) > 0 { // the first is the medium of the definition. Any other one there is an edit
+	// A drive remembers only its first medium, which is that of the definition. If the definition later names any
+	// other medium, the administrator has edited it.
+	if d.Removable && len(d.Former) > 0 {
 		d.Former = slices.DeleteFunc(former[:1], func(image string) bool { return image == d.Image })
 	}
-	if excess := len(d.Former) - maxFormer; excess > 0 { // a definition names one of the first, or a recent one
+	// Shorten a long history in the middle, because a definition names one of the first images or a recent one.
+	if excess := len(d.Former) - maxFormer; excess > 0 {
 		d.Former = slices.Delete(d.Former, maxFormer/2, maxFormer/2+excess)
 	}
 }

@@ -23,8 +23,8 @@ func readHeader(path string) (backing string, isQcow2 bool) {
 	var header struct {
 		Magic   [4]byte
 		Version uint32
-		Offset  int64
-		Size    uint32
+		Offset  int64  // where the name of the backing file is; 0 if there is none
+		Size    uint32 // the length of that name, at most 1023
 	}
 	if binary.Read(f, binary.BigEndian, &header) != nil || string(header.Magic[:]) != "QFI\xfb" {
 		return "", false
@@ -91,14 +91,15 @@ func (g *guest) hasWrongFormat(d *disk) bool {
 	}
 	recorded := slices.IndexFunc(g.Disks, func(r *disk) bool { return sameImage(d, r) })
 	if recorded >= 0 && g.Disks[recorded].recordedFormat() != "qcow2" {
-		return false
+		return false // the guest has not used it as qcow2
 	}
 	if stamp(d.Image) == "" { // not a file
 		return false
 	}
 	backing, isQcow2 := readHeader(d.Image)
 	if recorded >= 0 {
-		return isQcow2 // otherwise it was converted
+		return isQcow2 // without the header, the image has been converted to raw
 	}
+	// The record does not know the file. A header proves something only if it names one of the guest's images.
 	return stamp(backing) != "" && slices.ContainsFunc(g.Disks, func(r *disk) bool { return r.Image == backing })
 }

@@ -10,9 +10,9 @@ import (
 
 // Element is an XML element that can be edited and printed again. The methods that only read accept nil.
 type Element struct {
-	Name     string // with its prefix; empty for a piece of text
-	Text     string // of a piece of text
-	Attrs    [][2]string
+	Name     string      // with its prefix; empty for a piece of text
+	Text     string      // set only for a piece of text
+	Attrs    [][2]string // the name and the value of each attribute
 	Children []*Element
 }
 
@@ -22,6 +22,7 @@ func ParseElement(text []byte) (*Element, error) {
 		return nil, err
 	}
 	name := func(n xml.Name) string { return strings.TrimPrefix(n.Space+":"+n.Local, ":") }
+	// open is the stack of unclosed elements. Its first entry is a placeholder for the parent of the root.
 	open := []*Element{{}}
 	for d := newDecoder(text); ; {
 		token, err := d.RawToken()
@@ -56,6 +57,7 @@ func (e *Element) All(path string) (found []*Element) {
 	for _, c := range e.Children {
 		switch {
 		case c.Name == "" || c.Name != name && name != "*":
+			// A piece of text, or an element with another name.
 		case deeper:
 			found = append(found, c.All(rest)...)
 		default:
@@ -122,7 +124,9 @@ func (e *Element) String() string {
 func (e *Element) print(b *strings.Builder) {
 	switch {
 	case e == nil:
+		// A missing element prints as nothing.
 	case e.Name == "" && strings.Trim(e.Text, " \t\n") == "":
+		// Indentation stays as it is. EscapeText would encode tabs and line breaks.
 		b.WriteString(e.Text)
 	case e.Name == "":
 		_ = xml.EscapeText(b, []byte(e.Text)) // a Builder never fails

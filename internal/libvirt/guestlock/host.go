@@ -50,6 +50,7 @@ func (h Host) Path(image Image) string {
 	if image.File != "" {
 		return image.File
 	}
+	// A file has only one of the two paths: the status file of an active pool has one more level than a definition.
 	for _, dir := range []string{"run/libvirt/storage", "etc/libvirt/storage"} {
 		var pool struct {
 			Defined string `xml:"target>path"`
@@ -66,7 +67,7 @@ func (h Host) Path(image Image) string {
 // Process identifies a process, even after its PID has been reused.
 type Process struct {
 	PID   int
-	Start string
+	Start string // its start time, as in procfs.Stat
 }
 
 // Dir returns the directory of the process in /proc.
@@ -130,7 +131,7 @@ type Live struct {
 	Running   bool     // it is not paused, and does not wait for its memory
 	XML       []byte   // of the domain
 	Scratch   []string // the files of a backup job, which can name an image as their backing file
-	BlockJob  bool     // it may write to backing files
+	BlockJob  bool     // a block job runs, which may write to backing files
 }
 
 // Live reads libvirt's status file of a running guest, which includes disks that were attached later.
@@ -188,7 +189,7 @@ func (h Host) Program() string {
 // The script allows every start if the program is missing, too old, or that of ocfs2-tools.
 func (h Host) Enabled() bool { return executable(h.path(HookFile)) != nil && HasHook(h.Program()) }
 
-// lastRead caches the answer of HasHook, because clinit asks in each of its rounds.
+// lastRead caches the answer of HasHook for the last file, because clinit asks periodically.
 var lastRead struct {
 	sync.Mutex
 	file    os.FileInfo

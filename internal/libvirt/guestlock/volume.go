@@ -28,8 +28,8 @@ const (
 
 // Volume is a mounted OCFS2 file system.
 type Volume struct {
-	Dir         string
-	LocalFlocks bool
+	Dir         string // its mount point
+	LocalFlocks bool   // it is mounted with localflocks, so other hosts do not see its flock(2) locks
 	ReadOnly    bool
 }
 
@@ -99,6 +99,7 @@ func (h Host) Volumes() (map[string]Volume, error) {
 		if slices.Contains(m.Options, "ro") && slices.Contains(m.Options, "heartbeat=none") {
 			continue // a mount of a read-only device is not connected to the lock manager
 		}
+		// Keep the first mount of each volume, unless it is read-only and a later one is writable.
 		if old, found := volumes[m.Device]; !found || old.ReadOnly && !readOnly {
 			volumes[m.Device] = Volume{m.Target, slices.Contains(m.Options, "localflocks"), readOnly}
 		}
@@ -137,17 +138,20 @@ func (h Host) VolumeOf(path string) (v Volume, found bool, err error) {
 	return v, v.Dir != "", err
 }
 
-// locate returns the volume of a file and its type. The volume is zero for a file elsewhere.
+// locate returns the volume of a file, and the file's type as the S_IFMT bits of its mode. The volume is zero for a
+// file that is not on OCFS2.
 func (h Host) locate(path string) (v Volume, mode uint32, err error) {
 	var stat unix.Stat_t
-	_, failed := patience.Uninterrupted(func() (int, error) { return 0, unix.Stat(path, &stat) })
+	_, statErr := patience.Uninterrupted(func() (int, error) { return 0, unix.Stat(path, &stat) })
 	volumes, err := h.Volumes() // after stat, which may have triggered an automount
-	if err != nil || failed == nil {
+	if err != nil || statErr == nil {
 		return volumes[fmt.Sprintf("%d:%d", unix.Major(uint64(stat.Dev)), unix.Minor(uint64(stat.Dev)))], stat.Mode & unix.S_IFMT, err
 	}
+	// stat has failed. That matters only if the file may be on a volume: it is below a mount point, or it is
+	// missing.
 	for _, v := range volumes {
-		if procfs.Within(path, v.Dir) || failed == unix.ENOENT {
-			return Volume{}, 0, &fs.PathError{Op: "stat", Path: path, Err: failed}
+		if procfs.Within(path, v.Dir) || statErr == unix.ENOENT {
+			return Volume{}, 0, &fs.PathError{Op: "stat", Path: path, Err: statErr}
 		}
 	}
 	return Volume{}, 0, nil
@@ -164,7 +168,7 @@ func VolumesOf(files []File) (volumes []Volume) {
 }
 
 // Shared returns the guest's writable images that are on OCFS2. The hook ignores a guest without any.
-// The call blocks while a volume does.
+// The call blocks while a volume does not respond.
 func (h Host) Shared(d Domain) (paths []string, err error) {
 	files, err := h.Locate(d.Writable)
 	for _, f := range files {
@@ -203,6 +207,7 @@ func HostsOn(volumes []Volume, uuid string) (hosts []string, err error) {
 			if err != nil {
 				return nil, err
 			}
+			// A host keeps an exclusive lock on its file for as long as it has the guest.
 			free, err := TryLock(f, unix.LOCK_SH)
 			f.Close()
 			if err != nil {
@@ -217,7 +222,8 @@ func HostsOn(volumes []Volume, uuid string) (hosts []string, err error) {
 	return hosts, nil
 }
 
-// TryLock reports whether it has acquired the lock. If not, f has lost any lock that it had.
+// TryLock calls flock(2) in the mode how without waiting, and reports whether it has acquired the lock. If not, f
+// has lost any lock that it had.
 func TryLock(f *os.File, how int) (bool, error) {
 	_, err := patience.Uninterrupted(func() (int, error) { return 0, unix.Flock(int(f.Fd()), how|unix.LOCK_NB) })
 	if err != nil && err != unix.EWOULDBLOCK {

@@ -21,9 +21,9 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
-// readBlocks is the job that reads a region's heartbeat blocks for each line of its input. Its
-// arguments are the device, the region and perhaps a file. It locks that first, so that only one of
-// many such processes can hang.
+// readBlocks is the job that reads the heartbeat blocks of a region once for each line of its input. Its arguments
+// are the device, the region and an optional lock file. The job takes that lock first, so that only one of many
+// such processes can hang on the disk.
 const readBlocks = "o2cb_ctl read-blocks"
 
 func init() {
@@ -43,8 +43,8 @@ func init() {
 	})
 }
 
-// Reader makes the command that reads the blocks of a region of this machine
-// whose device the kernel calls name.
+// Reader returns the command that reads the heartbeat blocks of a region of this machine. name is the kernel's name
+// of the region's device, such as sdb1.
 func Reader(name, region string) (*exec.Cmd, error) {
 	path, err := beat.DevicePath("/", name)
 	if err != nil {
@@ -53,16 +53,17 @@ func Reader(name, region string) (*exec.Cmd, error) {
 	return reexec.Command(readBlocks, path, region), nil
 }
 
-// turnDir is where the processes that read disks for status queue up.
+// turnDir has the lock files with which the processes that read a disk take turns.
 const turnDir = "/run/o2cb"
 
-// TurnReader is Reader for a process that waits its turn, so that of many calls
-// of status only one hangs over a disk. Only root's queue up.
+// TurnReader is like Reader, but the process first waits for a lock. So of many calls of "o2cb_ctl status", only
+// one hangs on a disk that does not respond. Only root's processes take the lock.
 func TurnReader(device, region string) (*exec.Cmd, error) {
 	return readInTurn("/", device, region, "read-")
 }
 
-// readInTurn has the processes of each purpose in a queue of their own.
+// readInTurn implements TurnReader. purpose begins the name of the lock file, so processes with different purposes
+// do not wait for each other.
 func readInTurn(root, device, region, purpose string) (*exec.Cmd, error) {
 	cmd, err := Reader(device, region)
 	if err != nil || os.Geteuid() != 0 {
@@ -79,17 +80,18 @@ func readInTurn(root, device, region, purpose string) (*exec.Cmd, error) {
 	return cmd, nil
 }
 
-// askPeers is the job that asks the other nodes. It wants a request on its standard input.
+// askPeers is the job that exchanges configurations with the other nodes. It reads a request from its standard
+// input.
 const askPeers = "o2cb_ctl ask-peers"
 
 func init() {
 	reexec.Register(askPeers, func([]string) error {
-		const asking, changing = 3, 4 // descriptors of lock files: peers.Asker, libo2cb.Manager.Peers
+		const asking, changing = 3, 4 // the inherited descriptors of two lock files: see peers.Asker and libo2cb.Manager.Peers
 		return peers.Serve(os.Stdin, os.Stdout, asking, changing)
 	})
 }
 
-// PeerOptions has this program ask the other nodes.
+// PeerOptions returns the options with which a Manager queries the other nodes through a child process.
 func PeerOptions() libo2cb.PeerOptions { return PeerOptionsAt("/") }
 
 // PeerOptionsAt is like PeerOptions, but keeps its lock files below root.
@@ -105,7 +107,8 @@ func Republish(ctx context.Context, m *libo2cb.Manager) {
 	_, _ = m.Publish(ctx, o) // the next status publishes again
 }
 
-// remember has a region read once where it is asked for twice in a second: each reading is a process.
+// remember wraps read with a cache that keeps each region's blocks for a second, because each read starts a
+// process.
 func remember(read func(context.Context, cluster.Region) ([]volume.Slot, error)) func(context.Context, cluster.Region) ([]volume.Slot, error) {
 	type reading struct {
 		slots []volume.Slot
@@ -124,9 +127,10 @@ func remember(read func(context.Context, cluster.Region) ([]volume.Slot, error))
 	}
 }
 
-// blocksOf reads the blocks of a region once, in a process that may hang. Only one of many does.
+// blocksOf reads the heartbeat blocks of a region once, in a child process. At most one of these processes hangs on
+// a disk.
 func blocksOf(ctx context.Context, root string, r cluster.Region) ([]volume.Slot, error) {
-	cmd, err := readInTurn(root, r.Device, r.Name, "ask-") // status reads the disk for longer at the same time
+	cmd, err := readInTurn(root, r.Device, r.Name, "ask-") // its own lock, because status reads the same disk for longer
 	if err != nil {
 		return nil, err
 	}

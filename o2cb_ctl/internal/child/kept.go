@@ -8,10 +8,12 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb"
 )
 
-// retryStop is the process that repeats the stop of a kept heartbeat. Package libo2cb registers it.
+// retryStop is the process that retries the stop of a heartbeat which had to keep running because locks depend on
+// it. Package libo2cb registers it.
 const retryStop = "o2cb-kept"
 
-// Responding returns a target as the argument of a Manager's method. It fails for a device that does not answer.
+// Responding returns a target in the form that the methods of a Manager take. If the target is a device, Responding
+// fails unless the device responds.
 func Responding(ctx context.Context, target libo2cb.Target) (string, error) {
 	if target.Device == "" {
 		return target.Region, nil

@@ -25,6 +25,7 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
+// surveyVolumes is the job of Survey.
 const surveyVolumes = "o2cb_ctl survey-volumes"
 
 func init() {
@@ -41,11 +42,11 @@ func init() {
 // surveyed is the answer of the process that reads volumes.
 type surveyed struct {
 	Volumes  []*volume.Volume
-	Labels   [][]byte // of the volumes: JSON has no bytes in texts
+	Labels   [][]byte // the label of each volume, because a JSON string cannot carry invalid UTF-8
 	Problems []reexec.Failure
 }
 
-// relabel gives the volumes their labels as they are on disk.
+// relabel restores the exact labels of the volumes after the answer was decoded.
 func (a *surveyed) relabel() {
 	for i, label := range a.Labels[:min(len(a.Labels), len(a.Volumes))] {
 		a.Volumes[i].Label = string(label)
@@ -86,15 +87,15 @@ func readVolumes(ctx context.Context, root string, devices []string) ([]*volume.
 	return volumes, problems, nil
 }
 
-// openPatiently is [volume.Open] for a disk that may hang: the read is left behind.
+// openPatiently is [volume.Open] for a disk that may hang. It abandons the read after volume.Patience.
 func openPatiently(device string) (*volume.Volume, error) {
-	return patience.Do(context.Background(), volume.Patience, mute(device), func() (*volume.Volume, error) {
+	return patience.Do(context.Background(), volume.Patience, noAnswerError(device), func() (*volume.Volume, error) {
 		return volume.Open(device)
 	})
 }
 
-// mute is the error of a disk that does not answer.
-func mute(device string) error {
+// noAnswerError returns the error for a disk that does not answer.
+func noAnswerError(device string) error {
 	return &volume.Error{
 		Op:    "read",
 		Path:  device,
@@ -124,12 +125,13 @@ func CheckResponds(ctx context.Context, device string) error {
 	_, problems, err := Survey(ctx, "/", []string{device})
 	for _, p := range problems {
 		if errors.Is(p, unix.ETIMEDOUT) {
-			return mute(device)
+			return noAnswerError(device)
 		}
 	}
 	return err
 }
 
+// readVolume is the job of ReadVolume and ReadSizes.
 const readVolume = "o2cb_ctl read-volume"
 
 // readLimit is how long status waits for a superblock.
@@ -137,7 +139,7 @@ const readLimit = 2 * time.Second
 
 func init() {
 	register(readVolume, func(ctx context.Context, _ string, devices []string) (*measured, error) {
-		// The lock lets at most one process block on a disk. Only root can take it.
+		// The lock lets at most one process block on a disk. Only root can take it, so other users read without it.
 		ctx, stop := context.WithTimeout(ctx, readLimit)
 		defer stop()
 		if turn, err := beat.TakeTurn(ctx, filepath.Join(turnDir, "read-"+filepath.Base(devices[0]))); err == nil {
@@ -163,7 +165,7 @@ func measure(device string) (*measured, error) {
 	m := &measured{Volume: *v}
 	if d, err := volume.OpenDevice(device); err == nil {
 		defer d.Close()
-		m.Used, m.Reserved, _ = v.Usage(d) // the size is of use without them
+		m.Used, m.Reserved, _ = v.Usage(d) // the total size is useful even without them
 	}
 	return m, nil
 }
@@ -198,8 +200,9 @@ func ReadSizes(ctx context.Context, volumes []libo2cb.VolumeStatus) {
 	wait.Wait()
 }
 
-// CheckVolume finds the volume that a source of fstab names on this machine, and makes the checks of a mount.
-// While no cluster is online it only finds the volume. For the folder of a bind mount it returns nil, nil.
+// CheckVolume finds the volume that the first field of a line of fstab names on this machine, and makes the checks
+// that a mount would make. While no cluster is online it only finds the volume. For the folder of a bind mount it
+// returns nil, nil.
 func CheckVolume(ctx context.Context, source string) (*volume.Volume, error) {
 	v, err := FindSource(ctx, source)
 	if v == nil {
@@ -234,6 +237,7 @@ func FindSource(ctx context.Context, source string) (*volume.Volume, error) {
 	var devices []string // without any, all disks are read
 	switch {
 	case tag == "UUID", tag == "LABEL":
+		// Search all disks for the volume.
 	case tag == "PARTUUID", tag == "PARTLABEL":
 		devices = []string{"/dev/disk/by-" + strings.ToLower(tag) + "/" + value}
 	case strings.HasPrefix(source, "/dev/"):
@@ -273,8 +277,8 @@ func FindVolumes(ctx context.Context, root string, uuids []string) ([]*volume.Vo
 	return ask[[]*volume.Volume](ctx, "look for volumes", findVolumes, root, uuids)
 }
 
-// RegionOn returns the region of a target. Of a device it first makes sure that it
-// answers, before any lock is taken.
+// RegionOn returns the name of the region of a target. If the target is a device, RegionOn first checks that it
+// responds. Call it before taking any lock.
 func RegionOn(ctx context.Context, target libo2cb.Target) (string, error) {
 	if target.Device == "" {
 		return target.Region, nil

@@ -53,7 +53,7 @@ func reflow(text string) string {
 	return b.String()
 }
 
-// verbUsage is the help of a verb below its description.
+// verbUsage returns the part of a verb's help that follows its description.
 func verbUsage(cmd *cobra.Command) string {
 	var b strings.Builder
 	b.WriteString("Usage:\n")
@@ -67,6 +67,7 @@ func verbUsage(cmd *cobra.Command) string {
 	if cmd.HasExample() {
 		fmt.Fprintf(&b, "\nExamples:\n%s\n", strings.TrimRight(cmd.Example, "\n"))
 	}
+	// Collect the subcommands by the ID of their group. The empty ID has those without a group.
 	listed := map[string][][2]string{}
 	width := 0
 	for _, sub := range cmd.Commands() {
@@ -96,7 +97,7 @@ func verbUsage(cmd *cobra.Command) string {
 	return b.String()
 }
 
-// Columns is how wide a help text is at most: a terminal as it opens.
+// Columns is the maximum width of a help text, which is the default width of a terminal.
 const Columns = 80
 
 // Options returns the lines that explain flags.
@@ -113,12 +114,13 @@ func Options(flags *pflag.FlagSet) string {
 		value, usage := OptionValue(f)
 		switch {
 		case value == "":
-		case f.NoOptDefVal != "":
+			// A switch takes no value.
+		case f.NoOptDefVal != "": // the value is optional
 			name += "[=" + value + "]"
 		default:
 			name += " " + value
 		}
-		if f.DefValue != "" && f.NoOptDefVal == "" && !zero[f.DefValue] {
+		if f.DefValue != "" && f.NoOptDefVal == "" && !zeroDefaults[f.DefValue] {
 			usage += "; default: " + f.DefValue
 		}
 		if f.Name == "help" {
@@ -129,12 +131,15 @@ func Options(flags *pflag.FlagSet) string {
 	return Table(rows)
 }
 
-// zero are default values that mean none.
-var zero = map[string]bool{"0": true, "0s": true, "[]": true, "false": true}
+// zeroDefaults are the default values that the help does not mention.
+var zeroDefaults = map[string]bool{"0": true, "0s": true, "[]": true, "false": true}
 
-// OptionValue returns the placeholder for the value of a flag, in capitals as in the synopsis,
-// and what the flag does. The placeholder is the word in backquotes. It is part of the sentence,
-// unless it is written in capitals. A switch has none.
+// OptionValue splits the usage text of a flag into the placeholder for its value and its description. The
+// placeholder is the word in backquotes, converted to capitals. That word stays in the description, unless it was
+// already written in capitals:
+//
+// The text "cluster configuration `file`" gives FILE and "cluster configuration file". Without backquotes the
+// placeholder is VALUE, or "" for a switch.
 func OptionValue(f *pflag.Flag) (value, usage string) {
 	before, rest, _ := strings.Cut(f.Usage, "`")
 	name, after, quoted := strings.Cut(rest, "`")
@@ -150,7 +155,7 @@ func OptionValue(f *pflag.Flag) (value, usage string) {
 	return "", f.Usage
 }
 
-// widestName is how much of a line the first column of a table may take.
+// widestName is the maximum width of the first column of a table. A longer name gets its own line.
 const widestName = 32
 
 // Table returns rows of a name and what it means, in two columns that fit into [Columns].
@@ -217,7 +222,7 @@ func explainOption(flags *pflag.FlagSet, program string, err error) error {
 	return Instead(err, seeHelp(program))
 }
 
-// seeHelp says where the right command line is.
+// seeHelp returns the advice to read the help of a program.
 func seeHelp(program string) string { return "see " + program + " --help" }
 
 // PathOptions returns the flags that were given and name a file or a directory, each with a space before it.

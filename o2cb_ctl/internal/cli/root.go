@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package cli is what all programs of this binary share on their command lines: the
-// three streams, questions at a terminal, text that is safe to print, JSON, errors with
-// an exit status, and what is said of a wrong command line. It knows nothing of clusters.
+// Package cli has what the command lines of all programs in this binary share: the standard streams, questions at a
+// terminal, text that is safe to print, JSON, errors with an exit status, and the messages for a wrong command
+// line. It knows nothing of clusters.
+//
+// A verb is a subcommand, such as status. A finding is an error or a warning about a file.
 package cli
 
 import (
@@ -80,7 +82,7 @@ func Fail(cmd *cobra.Command, err error, status int) int {
 	return Refuse(cmd.ErrOrStderr(), cmd.Name(), message, status)
 }
 
-// explained is an error in other words.
+// explained replaces the message of an error. errors.Is and errors.As still find the original.
 type explained struct {
 	message string
 	err     error
@@ -89,10 +91,10 @@ type explained struct {
 func (e explained) Error() string { return e.message }
 func (e explained) Unwrap() error { return e.err }
 
-// Reworded returns an error with another message, for people who have read the findings.
+// Reworded returns an error that wraps err, but has another message.
 func Reworded(message string, err error) error { return explained{message, err} }
 
-// UsageError is a command line that makes no sense.
+// UsageError reports a wrong command line.
 type UsageError struct {
 	err    error
 	advice string // what to type instead; "" when the message has it, or nothing is known
@@ -107,19 +109,19 @@ func (e UsageError) Error() string {
 
 func (e UsageError) Unwrap() error { return e.err }
 
-// BadUsage makes an error one of the command line.
+// BadUsage wraps an error in a [UsageError].
 func BadUsage(err error) error { return UsageError{err: err} }
 
-// Instead makes an error one of the command line, and says what to type instead.
+// Instead is like BadUsage, and adds advice on what to type instead.
 func Instead(err error, advice string) error { return UsageError{err, advice} }
 
-// IsUsage reports whether an error is one of the command line.
+// IsUsage reports whether an error is or wraps a [UsageError].
 func IsUsage(err error) bool {
 	_, is := errors.AsType[UsageError](err)
 	return is
 }
 
-// SilentError ends a command whose findings have been printed already.
+// SilentError ends a command with an exit status and no message. The command has already printed what is wrong.
 type SilentError struct{ Status int }
 
 func (e SilentError) Error() string { return fmt.Sprintf("exit status %d", e.Status) }
@@ -145,10 +147,11 @@ func Refuse(w io.Writer, program, message string, status int) int {
 	return status
 }
 
-// CatchSignals makes this process proof against the signals of a terminal while the
-// kernel starts a region: what would end it cancels the context instead, and
-// Ctrl-Z does nothing. A process that stops or dies in that wait leaves a region
-// whose thread is gone and that only a reboot removes safely (seen on 6.1).
+// CatchSignals protects this process from signals while the kernel starts a heartbeat region. The signals that
+// would end the process cancel the returned context instead, and Ctrl-Z is ignored.
+//
+// A process that stops or dies during that start leaves a region without its thread, which only a reboot removes
+// safely (seen on Linux 6.1).
 func CatchSignals(ctx context.Context) (context.Context, context.CancelFunc) {
 	signal.Ignore(syscall.SIGTSTP)
 	return signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT)

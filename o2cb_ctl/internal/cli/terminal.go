@@ -28,8 +28,8 @@ type Streams struct {
 // error, and answers come from standard input.
 func (s Streams) CanAsk() bool { return IsTerminal(s.In) && IsTerminal(s.Err) }
 
-// Ask asks a question and returns nil for y or yes. Every other answer, the end of the
-// input and the end of ctx are refused.
+// Ask asks a question, and returns nil if the answer is y or yes. It returns the error refused for any other answer
+// and at the end of the input. If ctx ends, the error wraps refused.
 func (s Streams) Ask(ctx context.Context, question string, refused error) error {
 	word, err := s.answer(ctx, question+" (y/n) [n]: ")
 	switch {
@@ -41,7 +41,8 @@ func (s Streams) Ask(ctx context.Context, question string, refused error) error 
 	return refused
 }
 
-// answer asks, and returns the line that is typed. An error leaves the cursor below the question.
+// answer prints a question, and returns the line that the user types. After an error it ends the line of the
+// question.
 func (s Streams) answer(ctx context.Context, question string) (string, error) {
 	fmt.Fprint(s.Err, question)
 	line, err := patience.Until(ctx, func() (string, error) { return bufio.NewReader(s.In).ReadString('\n') })
@@ -51,7 +52,7 @@ func (s Streams) answer(ctx context.Context, question string) (string, error) {
 	return strings.TrimSpace(line), err
 }
 
-// AskText asks for a text. Enter alone takes the suggestion.
+// AskText asks for a line of text. An empty answer selects the suggestion.
 func (s Streams) AskText(ctx context.Context, question, suggestion string) (string, error) {
 	if suggestion != "" {
 		question += " [" + suggestion + "]"
@@ -73,7 +74,7 @@ func IsTerminal(stream any) bool {
 	return err == nil
 }
 
-// MovesCursor reports whether w is a terminal that moves its cursor.
+// MovesCursor reports whether w is a terminal that understands escape sequences.
 func MovesCursor(w io.Writer) bool {
 	return os.Getenv("TERM") != "dumb" && IsTerminal(w)
 }
@@ -81,7 +82,7 @@ func MovesCursor(w io.Writer) bool {
 // ErrRefused means that the user at the terminal did not agree.
 var ErrRefused = errors.New("nothing was changed")
 
-// DryRunDone ends what a dry run prints.
+// DryRunDone is the last line of the output of a dry run.
 const DryRunDone = "Dry run: nothing was changed"
 
 // AskSecret asks for a password at the terminal, which does not show it.
@@ -111,18 +112,20 @@ func (s Streams) AskSecret(ctx context.Context, question string) (string, error)
 	})
 }
 
-// WatchPause is the time between two looks of [Streams.Watch].
+// WatchPause is the time between two updates of [Streams.Watch].
 const WatchPause = time.Second
 
-// Watch is --watch, for every command: it prints what look returns, and prints it again whenever
-// it has changed, until ctx ends. On a terminal the new text replaces the old one, unless it is
-// JSON; a pipe or a file gets one after the other. An error of look ends it.
-func (s Streams) Watch(ctx context.Context, asJSON bool, look func() (string, error)) error {
+// Watch implements --watch for every command. It calls render periodically, and prints the text whenever it has
+// changed. It returns when ctx ends or render fails.
+//
+// On a terminal the new text replaces the old one, unless it is JSON. A pipe or a file gets one text after the
+// other.
+func (s Streams) Watch(ctx context.Context, asJSON bool, render func() (string, error)) error {
 	last, first := "", true
 	for {
-		text, err := look()
+		text, err := render()
 		if ctx.Err() != nil && !first {
-			return nil // it was ended while it looked
+			return nil // ctx has ended during the call, so its result may be incomplete
 		}
 		if err != nil {
 			return err
@@ -143,11 +146,11 @@ func (s Streams) Watch(ctx context.Context, asJSON bool, look func() (string, er
 	}
 }
 
-// PrintOrWatch prints what look returns: once, or with watch as [Streams.Watch] does.
-func (s Streams) PrintOrWatch(ctx context.Context, watch, asJSON bool, look func(io.Writer) error) error {
+// PrintOrWatch prints what write produces. It does so once, or like [Streams.Watch] if watch is set.
+func (s Streams) PrintOrWatch(ctx context.Context, watch, asJSON bool, write func(io.Writer) error) error {
 	render := func() (string, error) {
 		var text strings.Builder
-		err := look(&text)
+		err := write(&text)
 		return text.String(), err
 	}
 	if watch {

@@ -16,14 +16,14 @@ import (
 	"unicode/utf8"
 )
 
-// Printf is fmt.Fprintf for lines with text that is not ours: names of processes, mount
-// points, devices, labels. Texts, errors and what has a String method are made visible,
-// so that none of them can end the line or command the terminal.
+// Printf is fmt.Fprintf for lines with untrusted text, such as names of processes, mount points, devices and
+// labels. It passes strings, errors and values with a String method through [Visible], so that none of them can end
+// the line or control the terminal.
 func Printf(w io.Writer, format string, args ...any) (int, error) {
 	return fmt.Fprintf(w, format, visibleAll(args)...)
 }
 
-// PrintLine is fmt.Fprintln, with texts as in Printf.
+// PrintLine is fmt.Fprintln, and escapes its arguments like Printf.
 func PrintLine(w io.Writer, args ...any) (int, error) { return fmt.Fprintln(w, visibleAll(args)...) }
 
 func visibleAll(args []any) []any {
@@ -43,11 +43,12 @@ func visibleAll(args []any) []any {
 	return all
 }
 
-// Visible writes what a terminal would act upon as Go does in a quoted string.
+// Visible escapes unprintable characters and invalid UTF-8, as in a quoted string of Go.
 func Visible(text string) string {
 	var b strings.Builder
 	for len(text) > 0 {
 		r, size := utf8.DecodeRuneInString(text)
+		// A RuneError of one byte stands for invalid UTF-8.
 		if unicode.IsPrint(r) && (r != utf8.RuneError || size > 1) {
 			b.WriteRune(r)
 		} else {
@@ -59,7 +60,7 @@ func Visible(text string) string {
 	return b.String()
 }
 
-// Plainly says in words for people what package context says to programmers.
+// Plainly replaces the messages of package context, such as "context canceled", with words for users.
 func Plainly(message string) string {
 	return strings.NewReplacer(context.DeadlineExceeded.Error(),
 		"the time is up", context.Canceled.Error(), "interrupted").Replace(message)
@@ -78,17 +79,18 @@ func Dash(s string) string {
 	return cmp.Or(s, "-")
 }
 
-// Size returns a number of bytes as disks are sold: 1.5 TB.
+// Size formats a number of bytes in decimal units with three digits, such as 1.5 TB.
 func Size(bytes uint64) string {
 	units := []string{"B", "kB", "MB", "GB", "TB", "PB"}
 	value, unit := float64(bytes), 0
+	// From 999.5 on, three digits would round to 1000.
 	for value >= 999.5 && unit < len(units)-1 {
 		value, unit = value/1000, unit+1
 	}
 	return fmt.Sprintf("%.3g %s", value, units[unit])
 }
 
-// Optional returns the one argument, or nothing.
+// Optional returns the first argument, or "" if there is none.
 func Optional(args []string) string {
 	if len(args) == 0 {
 		return ""
@@ -96,7 +98,7 @@ func Optional(args []string) string {
 	return args[0]
 }
 
-// PrintJSON prints a value as indented JSON, for programs and for people who read what programs read.
+// PrintJSON prints a value as indented JSON.
 func PrintJSON(w io.Writer, value any) error {
 	e := json.NewEncoder(w)
 	e.SetIndent("", "  ")
@@ -104,16 +106,16 @@ func PrintJSON(w io.Writer, value any) error {
 	return e.Encode(value)
 }
 
-// Show prints a value as JSON, or for people.
-func Show[T any](w io.Writer, asJSON bool, value T, people func(io.Writer, T) error) error {
+// Show prints a value as JSON, or else with printText.
+func Show[T any](w io.Writer, asJSON bool, value T, printText func(io.Writer, T) error) error {
 	if asJSON {
 		return PrintJSON(w, value)
 	}
-	return people(w, value)
+	return printText(w, value)
 }
 
-// PrintDone prints what a verb did as JSON. When it failed its one document is the
-// report of that, which has what was done in it.
+// PrintDone prints as JSON what a verb has done. If the verb has failed with err, it prints nothing and returns a
+// [HalfDone]. The report of that error includes done, so the output is still one document.
 func PrintDone(w io.Writer, done any, err error) error {
 	if err != nil {
 		return HalfDone{err, done}
@@ -121,7 +123,7 @@ func PrintDone(w io.Writer, done any, err error) error {
 	return PrintJSON(w, done)
 }
 
-// HalfDone is a failure with what was changed before it and stands.
+// HalfDone is the error of a verb that has failed after some changes. Done describes the changes that remain.
 type HalfDone struct {
 	error
 	Done any
@@ -132,9 +134,10 @@ func (e HalfDone) Unwrap() error { return e.error }
 // StandardInput is the name of a file that means standard input.
 const StandardInput = "-"
 
-// Load reads the file at path with load. From a pipe, and from standard input if path is
-// [StandardInput], it reads at most most bytes and one more with parse.
-func Load[File, Findings any](std Streams, path string, most int64,
+// Load reads and parses a file. It passes an ordinary file to load. It reads a named pipe itself, and standard
+// input if path is [StandardInput], and passes the text to parse. It then reads at most maxSize+1 bytes, so that
+// parse can tell that the text is too long.
+func Load[File, Findings any](std Streams, path string, maxSize int64,
 	load func(path string) (File, Findings, error), parse func(name, text string) (File, Findings)) (file File, found Findings, err error) {
 	in, name := std.In, "standard input"
 	if path != StandardInput {
@@ -148,7 +151,7 @@ func Load[File, Findings any](std Streams, path string, most int64,
 		defer pipe.Close()
 		in, name = pipe, path
 	}
-	text, err := io.ReadAll(io.LimitReader(in, most+1))
+	text, err := io.ReadAll(io.LimitReader(in, maxSize+1))
 	if err != nil {
 		return file, found, fmt.Errorf("read %s: %w", name, err)
 	}
@@ -156,7 +159,8 @@ func Load[File, Findings any](std Streams, path string, most int64,
 	return file, found, nil
 }
 
-// shown is how many findings are printed: a file with more has one cause, or is another file.
+// shown is the maximum number of findings that are printed. More than that usually have a single cause, or mean
+// that the file is the wrong one.
 const shown = 50
 
 // PrintFindings prints the first findings, a line each, and how many more there are.
@@ -173,16 +177,17 @@ func PrintFindings[F fmt.Stringer](w io.Writer, findings []F) error {
 	return nil
 }
 
-// PrintChecked prints the findings of a text, and sums them up with what the text has: "2 groups".
-func PrintChecked[F fmt.Stringer](w io.Writer, name string, findings []F, errors, warnings int, has ...string) error {
+// PrintChecked prints the findings of a file, and then a summary. contents describes the file in that summary, such
+// as "2 groups".
+func PrintChecked[F fmt.Stringer](w io.Writer, name string, findings []F, errors, warnings int, contents ...string) error {
 	if err := PrintFindings(w, findings); err != nil {
 		return err
 	}
-	_, err := fmt.Fprintf(w, "%s: %s (%s)\n", name, Verdict(errors, warnings), strings.Join(has, ", "))
+	_, err := fmt.Fprintf(w, "%s: %s (%s)\n", name, Verdict(errors, warnings), strings.Join(contents, ", "))
 	return err
 }
 
-// Verdict sums up how many findings a text has.
+// Verdict returns "ok", or the numbers of errors and warnings.
 func Verdict(errors, warnings int) string {
 	if errors+warnings == 0 {
 		return "ok"

@@ -15,7 +15,10 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
-// MarkUsage makes the errors of all command lines usage errors that show the right form.
+// This file explains a wrong command line: what is wrong, and what the user has probably meant.
+
+// MarkUsage makes c and all its subcommands report wrong flags and arguments as a [UsageError] that shows the
+// correct form.
 func MarkUsage(c *cobra.Command) {
 	c.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		if errors.Is(err, pflag.ErrHelp) {
@@ -40,11 +43,11 @@ func MarkUsage(c *cobra.Command) {
 	}
 }
 
-// checkFirst refuses a first argument that the verb does not know, where it knows all.
+// checkFirst refuses a first argument that is not in the verb's ValidArgs. A verb without that list accepts any.
 func checkFirst(cmd *cobra.Command, args []string) error {
 	var known []string
 	for _, each := range cmd.ValidArgs {
-		word, _, _ := strings.Cut(each, "\t") // its description
+		word, _, _ := strings.Cut(each, "\t") // a description may follow the tab
 		known = append(known, word)
 	}
 	if len(known) == 0 || len(args) == 0 || slices.Contains(known, args[0]) {
@@ -53,8 +56,8 @@ func checkFirst(cmd *cobra.Command, args []string) error {
 	return fmt.Errorf("%s does not know %q; %s", cmd.Name(), args[0], Meant(cmd.CommandPath(), args, known))
 }
 
-// Meant says what was probably meant by words of which the first should be a known one:
-// a word that is spelt alike, or the same words in another order.
+// Meant returns advice for a command line whose first word is not one of known. It suggests a word with a similar
+// spelling, or else moves a known word to the front. If neither is possible, it lists the known words.
 func Meant(command string, words, known []string) string {
 	if near := textfile.Nearest(words[0], known); near != "" {
 		return fmt.Sprintf("did you mean %s %s?", command, strings.Join(append([]string{near}, words[1:]...), " "))
@@ -76,6 +79,7 @@ func CanSuggest(words, known []string) bool {
 
 // miscounted names the argument that is missing, or the first one too many.
 func miscounted(cmd *cobra.Command, args []string) string {
+	// cmd.Use has the verb, followed by the names of its arguments and perhaps by flags.
 	form := strings.Fields(cmd.Use)[1:]
 	names := slices.DeleteFunc(slices.Clone(form), func(word string) bool {
 		return strings.HasPrefix(word, "-") || word == "|"
@@ -93,8 +97,11 @@ func miscounted(cmd *cobra.Command, args []string) string {
 	return text
 }
 
-// withValue returns --flag=word for the given flags whose optional value word may be. The parser does not keep
-// their positions, so it returns all settings, which have a type of their own, or else one plain switch.
+// withValue helps a user who has typed "--flag word" where the flag needs "--flag=word", because its value is
+// optional. It returns the corrected forms, or nil if word is neither a number nor a truth value.
+//
+// The parser does not record which flag came before word. So withValue returns all given flags that could have, if
+// they have a type of their own. Otherwise it returns one plain boolean flag.
 func withValue(cmd *cobra.Command, word string) []string {
 	word = strings.ToLower(word)
 	isNumber := strings.IndexFunc(word, unicode.IsDigit) == 0
@@ -106,6 +113,7 @@ func withValue(cmd *cobra.Command, word string) []string {
 	cmd.Flags().Visit(func(f *pflag.Flag) {
 		switch form := "--" + f.Name + "=" + value; {
 		case f.NoOptDefVal == "", isNumber && strings.HasPrefix(f.Value.Type(), "bool"):
+			// The flag's value is not optional, or cannot be a number.
 		case f.Value.Type() == "bool":
 			switches = append(switches, form)
 		default:
@@ -131,14 +139,14 @@ func RightForm(cmd *cobra.Command) string {
 	return usage
 }
 
-// VerbPath is what is typed behind the program's name for a verb.
+// VerbPath returns the words that select a verb after the program's name, such as "node add".
 func VerbPath(cmd *cobra.Command) string {
 	_, path, _ := strings.Cut(cmd.CommandPath(), " ")
 	return path
 }
 
-// OneVerb is the check of a command that does nothing by itself: without it cobra prints
-// the help and calls that success.
+// OneVerb checks the arguments of a command that only groups other verbs, and always fails. Without it, cobra would
+// print the help and exit with success.
 func OneVerb(cmd *cobra.Command, args []string) error {
 	var known []string
 	for _, verb := range cmd.Commands() {
@@ -188,7 +196,7 @@ func UnknownVerb(cmd *cobra.Command, words []string) error {
 	return BadUsage(err)
 }
 
-// formsUsage is the help of a program without subcommands, below its description.
+// formsUsage returns the part of the help that follows the description, for a program without subcommands.
 func formsUsage(cmd *cobra.Command) string {
 	return "Usage:\n" + Table(Rows(cmd, Forms)) + "\nFlags:\n" + Options(cmd.Flags()) +
 		"\nExit status:\n" + Table(Rows(cmd, Statuses)) + "\nManual: man " + cmd.Name() + "\n"

@@ -16,18 +16,21 @@ func ListJobs(limit time.Duration) ([]byte, error) {
 	return exec.CommandContext(ctx, "systemctl", "list-jobs", "--no-legend", "--full").Output()
 }
 
-// WillRestart reports whether the jobs show that systemd has sent SIGTERM to a unit in order to start it again. It does so
-// for a restart before version 244, which lacks RestartKillSignal. It does so after a slow start before version 246,
-// which lacks TimeoutStartFailureMode.
+// WillRestart reports whether systemd has sent SIGTERM to a unit in order to start it again. jobs is the output of
+// ListJobs.
+//
+// systemd sends that signal for a restart before version 244, which lacks RestartKillSignal. It also sends it after
+// a slow start before version 246, which lacks TimeoutStartFailureMode.
 func WillRestart(unit string, jobs []byte) bool {
 	action, state := JobOf(unit, jobs)
-	startTimedOut := action == "start" && state == "running" // a start that follows a stop is waiting
+	startTimedOut := action == "start" && state == "running" // a start that follows an ordinary stop is in the state "waiting"
 	return action == "restart" || startTimedOut
 }
 
 // JobOf finds the job of a unit in the output of ListJobs. The state is "waiting", "running", or "" without a job.
 func JobOf(unit string, jobs []byte) (action, state string) {
 	for line := range strings.Lines(string(jobs)) {
+		// The fields are the job's ID, its unit, its action and its state.
 		if fields := strings.Fields(line); len(fields) >= 4 && fields[1] == unit {
 			return fields[2], fields[3]
 		}

@@ -14,9 +14,10 @@ import (
 	syslogger "github.com/sirupsen/logrus/hooks/syslog"
 )
 
-// NewLog returns the log of a daemon, which writes its lines to standard error. If that is systemd's
-// journal, programs find the facts of a line in fields: journalctl O2CB_GROUP=web.
-// do runs each function that writes a line: see [Later].
+// NewLog returns the log of a daemon, which writes its lines to standard error. If that is systemd's journal, the
+// fields of an entry become fields of the journal, as for journalctl O2CB_GROUP=web.
+//
+// The log passes each write to do, which may run it at once or queue it: see [Later].
 func NewLog(name string, stderr io.Writer, do func(write func())) *logrus.Logger {
 	isJournal, _ := journal.StderrIsJournalStream() // after an error it is not
 	log := logrus.New()
@@ -30,7 +31,8 @@ func NewLog(name string, stderr io.Writer, do func(write func())) *logrus.Logger
 	return log
 }
 
-// Queue holds writes to a receiver that may block: the journal can wait for a disk that waits for this program.
+// Queue holds writes to a receiver that may block. The journal can wait for a disk that in turn waits for this
+// program, so a direct write could deadlock.
 type Queue chan func()
 
 // Later returns a queue whose writes run in the background, in order.
@@ -86,7 +88,7 @@ func (h *lineHook) Fire(e *logrus.Entry) error {
 	}
 	priority, known := priorities[e.Level]
 	if !known {
-		priority = journal.PriCrit
+		priority = journal.PriCrit // the levels panic and fatal
 	}
 	fields := Fields(h.name, e.Data)
 	if group := groupOf(e.Message); group != "" {
@@ -109,8 +111,8 @@ func Fields(program string, facts logrus.Fields) map[string]string {
 	return fields
 }
 
-// groupOf returns the group that a message of clinit is about. It comes first: "group web: …", "group web
-// is …", or "web.nginx.12 …" for a process.
+// groupOf returns the group of services that a message of clinit is about, or "". The group's name begins the
+// message: "group web: …", "group web is …", or "web.nginx.12 …" for a process.
 func groupOf(message string) string {
 	first, rest, _ := strings.Cut(message, " ")
 	if first == "group" {
@@ -138,12 +140,13 @@ func newLog(w io.Writer, hook logrus.Hook) *logrus.Logger {
 	return log
 }
 
-// systemJournal is the hook for systemd's journal in its own protocol. Only by that does journald write a
-// critical message to the disk at once, and with it all that came before: a reset takes the rest.
+// systemJournal is the hook that writes to systemd's journal in its native protocol. Only then does journald sync a
+// critical message to the disk at once, together with all earlier ones. A reset of the node loses what is not
+// synced.
 type systemJournal struct {
 	name      string
 	send      func(message string, priority journal.Priority, fields map[string]string) error
-	otherwise logrus.Hook // where there is no journal
+	otherwise logrus.Hook // the fallback for a machine without a journal
 }
 
 func (*systemJournal) Levels() []logrus.Level { return logrus.AllLevels }
@@ -153,7 +156,7 @@ func (s *systemJournal) Fire(e *logrus.Entry) error {
 	if e.Level <= logrus.WarnLevel {
 		priority = journal.PriWarning
 	}
-	// Not SYSLOG_FACILITY: journald counts it as a part of the priority, and does not write at once.
+	// Do not set SYSLOG_FACILITY. journald would count it as a part of the priority, and would not sync at once.
 	fields := Fields(s.name, e.Data)
 	if e.Data["critical"] == true {
 		priority = journal.PriCrit
@@ -169,9 +172,8 @@ type bare struct{}
 
 func (bare) Format(e *logrus.Entry) ([]byte, error) { return append([]byte(e.Message), '\n'), nil }
 
-// systemLog is the hook of logrus for syslog(3), which connects when it is first
-// needed: the system log may come up later than the monitor. Its writer connects
-// again by itself when the log was restarted.
+// systemLog is the hook of logrus for syslog(3). It connects on first use, because the system log may start later
+// than this program. Its writer reconnects by itself after the log was restarted.
 type systemLog struct {
 	name             string
 	network, address string // as log/syslog.Dial takes them; empty for this machine's
@@ -184,7 +186,7 @@ func (s *systemLog) Fire(e *logrus.Entry) error {
 	if s.hook == nil {
 		hook, err := syslogger.NewSyslogHook(s.network, s.address, syslog.LOG_DAEMON|syslog.LOG_INFO, s.name)
 		if err != nil {
-			return nil // there is none yet, and nobody to tell
+			return nil // syslog does not run yet, so there is no place to report that
 		}
 		s.hook = hook
 	}

@@ -17,7 +17,7 @@ func ExtendTimeout(d time.Duration) {
 	_, _ = systemd.SdNotify(false, fmt.Sprintf("EXTEND_TIMEOUT_USEC=%d", d.Microseconds())) // otherwise the unit's own limit applies
 }
 
-// MountTimeout returns a limit that ends no wait of a mount, with the settings of the machine at root.
+// MountTimeout returns a timeout that is long enough for any mount, given the settings of the machine at root.
 func MountTimeout(root string) time.Duration {
 	set, _, _, err := settings.LoadMachine(root)
 	if err != nil || set == nil {

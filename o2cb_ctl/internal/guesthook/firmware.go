@@ -19,15 +19,19 @@ import (
 	"github.com/o2cb-go/o2cb/internal/trust"
 )
 
-// A guest's TPM and UEFI variables stay in the host's files, and the volumes get copies. They cannot simply live on a
-// volume: libvirt then refuses to migrate a guest with swtpm 0.7, and libvirt 9.0 deletes the state after a failed
-// migration. A migration carries both in QEMU's stream.
+// This file keeps the firmware state of a guest, which is its TPM and its UEFI variables, available to all hosts.
+//
+// The state stays in the host's own files, and the keeper writes copies to the volumes. The files cannot simply
+// live on a volume: libvirt then refuses to migrate a guest with swtpm 0.7, and libvirt 9.0 deletes the state after
+// a failed migration. A migration carries the state in QEMU's stream.
 
 // restoreFirmware gives this host the state with which the guest last ran. For a migration, QEMU does that. In both
-// cases it first keeps a file whose content exists nowhere else. The caller has locked the guest.
+// cases restoreFirmware first makes a backup of any content that would otherwise be lost. The caller has locked the
+// guest.
 func (k *keeper) restoreFirmware(m mode) error {
 	d, here := k.Set.Domain, k.host.Name()
 	for _, file := range d.Firmware {
+		// saved is the current copy on the volumes, or nil. author is the host that has written it.
 		saved, author, err := k.host.SavedFirmware(d, file)
 		if err != nil && m == starting {
 			return err
@@ -38,26 +42,31 @@ func (k *keeper) restoreFirmware(m mode) error {
 			return err
 		}
 		shared, _ := k.host.Locate([]guestlock.Image{{File: file}}) // an error leads only to a needless copy
+		// The host's file is up to date if it is on OCFS2 itself, or if the guest starts and no other host has made
+		// the last copy.
 		startsWithOwnState := m == starting && (author == here || saved == nil)
-		current := len(local) > 0 && (len(shared) > 0 || startsWithOwnState)
-		own := k.Set.volumes()[0].Path(d.UUID, guestlock.FirmwareCopy(here, file))
-		supersedesCopy := current && !bytes.Equal(local, saved)
-		// An older hook restores nothing, so the guest may arrive with a blank TPM.
+		localIsCurrent := len(local) > 0 && (len(shared) > 0 || startsWithOwnState)
+		ownCopy := k.Set.volumes()[0].Path(d.UUID, guestlock.FirmwareCopy(here, file))
+		supersedesCopy := localIsCurrent && !bytes.Equal(local, saved)
+		// Back up the copy if the keeper may soon replace it with other content. That also applies to a migration
+		// from a host with an older hook: such a hook restores nothing, so the guest may arrive with a blank TPM.
 		if supersedesCopy || m == incoming && !k.lastIsRecorded() {
-			if err := k.keep(own, saved, "the copy of "+file); err != nil {
+			if err := k.keep(ownCopy, saved, "the copy of "+file); err != nil {
 				return err
 			}
 		}
-		if current || bytes.Equal(local, saved) {
+		if localIsCurrent || bytes.Equal(local, saved) {
 			continue
 		}
-		if old, _ := guestlock.ReadOwned(own); !bytes.Equal(old, local) {
-			if err := k.keep(own, local, file); err != nil {
+		// The host's file is about to be replaced. Back it up, unless this host's copy on the volume has the same
+		// content.
+		if old, _ := guestlock.ReadOwned(ownCopy); !bytes.Equal(old, local) {
+			if err := k.keep(ownCopy, local, file); err != nil {
 				return err
 			}
 		}
 		if m == incoming {
-			continue
+			continue // QEMU brings the state
 		}
 		dir := filepath.Dir(path)
 		if err := errors.Join(os.MkdirAll(dir, 0o711), commit(path, saved)); err != nil {
@@ -71,7 +80,8 @@ func (k *keeper) restoreFirmware(m mode) error {
 	return nil
 }
 
-// keep saves state that is about to be replaced, under the name of a copy and a checksum.
+// keep makes a backup of state that is about to be replaced. The backup's path is name, followed by a checksum of
+// the content. what names the state in the log.
 func (k *keeper) keep(name string, content []byte, what string) error {
 	if len(content) == 0 {
 		return nil
@@ -91,6 +101,7 @@ func (k *keeper) saveFirmware() {
 	if len(d.Firmware) == 0 || !k.hasFirmware() {
 		return
 	}
+	// version changes whenever a file is written or the guest's volumes change.
 	version := fmt.Sprint(k.Set.volumes())
 	for _, file := range d.Firmware {
 		if info, err := os.Stat(k.host.path(file)); err == nil {
@@ -114,7 +125,7 @@ func (k *keeper) saveFirmware() {
 type firmwareState struct {
 	current bool      // this host's files have the guest's state
 	saved   [2]string // the versions at the last two copies
-	failed  bool
+	failed  bool      // the last copy has failed, and that was logged
 }
 
 // hasFirmware reports whether this host's files have the guest's state. The destination of a migration has blank ones until
@@ -129,11 +140,14 @@ func (k *keeper) hasFirmware() bool {
 	return k.firmware.current
 }
 
+// copyFirmware writes this host's copies to the volumes, and then names this host as the one whose copies are
+// current.
 func (k *keeper) copyFirmware() error {
 	d, here := k.Set.Domain, k.host.Name()
 	volumes := k.Set.volumes()
 	all, _ := k.host.Volumes() // the guest's own volumes are enough for a failover
-	for _, v := range all {    // its images can return to a volume that they have left
+	// Also update the volumes that the guest has used before, because its images can return there.
+	for _, v := range all {
 		_, err := os.Lstat(v.Path(d.UUID, guestlock.FirmwareHost))
 		isFormerVolume := err == nil && !slices.Contains(volumes, v)
 		if isFormerVolume && !v.ReadOnly && trust.Check(v.Path(d.UUID)) == nil {

@@ -18,10 +18,15 @@ import (
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 )
 
+// This file handles the calls of libvirt. A start calls "prepare", "start" and "started". An incoming migration
+// calls "migrate" before these, and a start from saved memory calls "restore". "release" follows the end of QEMU. A
+// daemon that has restarted calls "reconnect" for each running guest.
+
 const (
 	// startLimit is longer than the time for which a volume blocks after a node has died, with the default timeouts.
 	startLimit = 3 * time.Minute
-	// shortLimit applies where the keeper finishes the work by itself. libvirt blocks the guest during a call.
+	// shortLimit applies to waits after which the keeper finishes the work by itself. It is short, because libvirt
+	// blocks the guest during a call of the hook.
 	shortLimit = 10 * time.Second
 )
 
@@ -57,10 +62,11 @@ func (h Host) Hook(ctx context.Context, operation string, in io.Reader, out io.W
 // call is one call of the hook.
 type call struct {
 	guestlock.Domain
-	XML []byte
-	out io.Writer
+	XML []byte    // the guest's XML, as libvirt has passed it
+	out io.Writer // libvirt reads changed XML from here
 }
 
+// onMigrate marks the XML of an incoming migration with a ticket, if the guest has images on OCFS2.
 func (h Host) onMigrate(_ context.Context, c call) error {
 	images, err := h.Shared(c.Domain)
 	if err != nil || len(images) == 0 {
@@ -73,6 +79,7 @@ func (h Host) onMigrate(_ context.Context, c call) error {
 	return err
 }
 
+// onPrepare takes the guest's locks. Only with a valid ticket may another host hold them too.
 func (h Host) onPrepare(ctx context.Context, c call) error {
 	m := starting
 	if h.hasTicket(c.Domain, c.XML) {
@@ -90,8 +97,9 @@ func (h Host) onStart(ctx context.Context, c call) error {
 	return h.lockForStart(ctx, c, starting)
 }
 
+// lockForStart starts a new keeper, and waits until it has the guest's locks.
 func (h Host) lockForStart(ctx context.Context, d call, m mode) error {
-	// A keeper is left if libvirtd has died during the guest's last start or stop.
+	// First stop an old keeper. One remains if libvirtd has died during the guest's last start or stop.
 	short, cancel := context.WithTimeoutCause(ctx, shortLimit,
 		errors.New("its previous QEMU on this host has not exited, or its volume does not respond: run o2cb_ctl status"))
 	defer cancel()
@@ -108,7 +116,8 @@ func (h Host) lockForStart(ctx context.Context, d call, m mode) error {
 	return nil
 }
 
-// onStarted also covers a guest whose start began before the hook was enabled.
+// onStarted tells the keeper that the guest runs. If there is no keeper, as when the start began before the hook
+// was enabled, it adopts the guest.
 func (h Host) onStarted(ctx context.Context, c call) error {
 	if h.tell(c.UUID, cmdStarted) {
 		return nil
@@ -133,8 +142,11 @@ func (h Host) adopt(ctx context.Context, d guestlock.Domain) error {
 	return nil
 }
 
+// onRelease passes the guest's final XML to the keeper, and waits until the keeper has released the locks.
 func (h Host) onRelease(ctx context.Context, c call) error {
-	h.takeRestore(c.UUID) // libvirt also calls "restore" for a guest that runs here, and then fails
+	// Drop the mark of a restore that has not happened: libvirt also calls "restore" for a guest that runs here,
+	// and then fails.
+	h.takeRestore(c.UUID)
 	if h.hasKeeper(c.UUID) {
 		_ = smallfile.Write(h.statePath(c.UUID, ".xml"), c.XML, 0o600) // without it, the last record stays
 	}
@@ -149,7 +161,7 @@ func (h Host) onRelease(ctx context.Context, c call) error {
 // would find the marker.
 
 const (
-	ticketSpace = "https://github.com/o2cb-go/o2cb/libvirt"
+	ticketSpace = "https://github.com/o2cb-go/o2cb/libvirt" // the XML namespace of the ticket
 	// ticketLife covers the time in which libvirt probes a new QEMU between the two calls.
 	ticketLife = 2 * time.Minute
 )
@@ -175,22 +187,24 @@ func (h Host) hasTicket(d guestlock.Domain, text []byte) bool {
 	if err != nil || len(ticket) == 0 || time.Since(info.ModTime()) > ticketLife {
 		return false
 	}
-	// An offline migration stores its XML as the guest's definition.
+	// An offline migration stores its XML, with the ticket, as the guest's definition. A start from that definition
+	// must not count as a migration.
 	defined, _ := os.ReadFile(h.path("etc/libvirt/qemu", d.Name+".xml"))
 	return bytes.Contains(text, ticket) && !bytes.Contains(defined, ticket)
 }
 
 func (h Host) dropTicket(d guestlock.Domain) { _ = os.Remove(h.statePath(d.UUID, ".ticket")) }
 
-// withTicket replaces the ticket of an earlier migration, and leaves all other bytes as they are.
+// withTicket inserts a ticket into the <metadata> of a guest's XML, or replaces the ticket of an earlier migration.
+// It leaves all other bytes as they are.
 func withTicket(text []byte, ticket string) ([]byte, error) {
 	element := fmt.Sprintf(`<o2cb:incoming xmlns:o2cb=%q>%s</o2cb:incoming>`, ticketSpace, ticket)
 	splice := func(from, to int64, insert string) ([]byte, error) {
 		return slices.Concat(text[:from], []byte(insert), text[to:]), nil
 	}
 	d := xml.NewDecoder(bytes.NewReader(text))
-	depth := 0 // 1 within <domain>, 2 within its <metadata>
-	var opened int64
+	depth := 0       // 1 within <domain>, 2 within its <metadata>
+	var opened int64 // the offset at which the enclosing element begins
 	for {
 		before := d.InputOffset()
 		token, err := d.Token()
@@ -199,6 +213,7 @@ func withTicket(text []byte, ticket string) ([]byte, error) {
 		}
 		switch t := token.(type) {
 		case xml.StartElement:
+			// Enter <domain> and its <metadata>, and skip all other elements.
 			if depth == 0 || depth == 1 && t.Name == (xml.Name{Local: "metadata"}) {
 				depth, opened = depth+1, before
 				continue
@@ -210,15 +225,17 @@ func withTicket(text []byte, ticket string) ([]byte, error) {
 				return splice(before, d.InputOffset(), element)
 			}
 		case xml.EndElement:
+			// No old ticket was found. The decoder reads no input for the end of an empty element such as
+			// <metadata/>.
 			switch empty := before == d.InputOffset(); {
 			case depth == 1 && empty:
 				return nil, fmt.Errorf("the guest's XML is empty")
-			case depth == 1:
+			case depth == 1: // </domain>, without any <metadata>
 				return splice(before, before, "<metadata>"+element+"</metadata>")
 			case empty: // <metadata/>
 				return splice(opened, before, "<metadata>"+element+"</metadata>")
 			}
-			return splice(before, before, element)
+			return splice(before, before, element) // before </metadata>
 		}
 	}
 }

@@ -1,11 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package guesthook lets a libvirt guest with disks on OCFS2 run on one host at a time. Package
-// guestlock describes the locks.
+// Package guesthook lets a libvirt guest with disks on OCFS2 run on one host at a time. Package guestlock describes
+// the locks.
 //
-// libvirt calls [Host.Hook] through a script that [Host.Enable] installs. The hook starts a keeper,
-// a process that holds the locks for as long as QEMU runs. A keeper outlives an upgrade, so its
-// commands and its files in /run must not change.
+// libvirt calls [Host.Hook] through a script that [Host.Enable] installs. The package uses these words:
+//
+//   - A keeper is a process that holds the locks of one guest for as long as its QEMU runs. The hook starts it, and
+//     sends it commands through a FIFO.
+//   - A standby is a second process with the keeper's open files. It takes over if the keeper is killed.
+//   - To adopt a guest is to start a keeper for a guest that already runs.
+//   - An image is a file with the data of a guest's disk, and a volume is a mounted OCFS2 file system.
+//   - A daemon is libvirtd or virtqemud.
+//
+// A keeper outlives an upgrade, so its commands and its files in /run must not change.
 package guesthook
 
 import (
@@ -50,7 +57,7 @@ func New(root string) Host {
 
 func (h Host) path(parts ...string) string { return rootpath.Join(h.root, parts...) }
 
-// startTime returns when the guest's QEMU was started.
+// startTime returns when the guest's QEMU was started, or the current time if its PID file is missing.
 func (h Host) startTime(name string) time.Time {
 	if info, err := os.Stat(h.path(guestlock.RunDir, name+".pid")); err == nil {
 		return info.ModTime()
@@ -99,7 +106,13 @@ func create(v guestlock.Volume, parts ...string) (*os.File, error) {
 	return os.OpenFile(v.Path(parts...), os.O_RDWR|os.O_CREATE|syscall.O_NOFOLLOW, 0o600)
 }
 
-// stateDir has these files for each guest: UUID.fifo, UUID.json, UUID.ticket, UUID.restore, and UUID.xml with the disks at its end.
+// stateDir has these files for each guest:
+//
+//   - UUID.fifo carries the commands for its keeper.
+//   - UUID.json is the keeper's report.
+//   - UUID.ticket has the ticket of an incoming migration: see hook.go.
+//   - UUID.restore marks a start that restores saved memory: see saved.go.
+//   - UUID.xml is the guest's XML after its QEMU has exited, with its final disks.
 const stateDir = "run/o2cb-libvirt"
 
 // A keeper reads commands of one byte from its FIFO, and ignores unknown ones. The FIFO has a
@@ -113,11 +126,11 @@ const (
 
 // report is what a keeper publishes in UUID.json.
 type report struct {
-	PID       int      `json:"pid"`
-	Checks    int      `json:"checks"` // increases with each comparison of locks and disks
-	Images    []string `json:"images"`
-	Conflicts []string `json:"conflicts,omitempty"`
-	Problem   string   `json:"problem,omitempty"`
+	PID       int      `json:"pid"`                 // the keeper's; 0 if there is no report
+	Checks    int      `json:"checks"`              // increases with each comparison of locks and disks
+	Images    []string `json:"images"`              // the writable images that it has locked
+	Conflicts []string `json:"conflicts,omitempty"` // those that another guest or program uses too
+	Problem   string   `json:"problem,omitempty"`   // why the guest is not protected; empty if it is
 }
 
 func (h Host) statePath(uuid, suffix string) string { return h.path(stateDir, uuid+suffix) }
@@ -158,11 +171,13 @@ func (h Host) readReport(uuid string) (r report) {
 
 var errHasKeeper = errors.New("the guest already has a keeper on this host")
 
-// claim makes this process the guest's only keeper, and returns its FIFO.
+// claim makes this process the guest's only keeper, and returns its FIFO. It fails with errHasKeeper if the guest
+// has one.
 func (h Host) claim(uuid string) (*os.File, error) {
 	if _, err := smallfile.MakeDirectory(h.path(stateDir)); err != nil {
 		return nil, err
 	}
+	// The guard keeps two new keepers from both passing the test below.
 	guard, err := lockfile.Open(h.path(stateDir, "lock"))
 	if err != nil {
 		return nil, err
@@ -185,10 +200,11 @@ func (h Host) claim(uuid string) (*os.File, error) {
 	return os.OpenFile(path, os.O_RDWR, 0)
 }
 
-// startKeeper starts a keeper and waits until it has the locks, or has found that the guest needs none.
-// If ctx ends first, a keeper that adopts a running guest continues to try.
+// startKeeper starts a keeper and waits until it has the locks, or has found that the guest needs none. If ctx ends
+// first, a keeper that adopts a running guest continues to try. Any other keeper exits.
 func (h Host) startKeeper(ctx context.Context, d call, m mode) error {
-	// A pipe that the keeper inherited would make its reader wait for as long as the guest runs.
+	// Keep the keeper from inheriting descriptors. The reader of an inherited pipe would wait for as long as the
+	// guest runs.
 	inherited, _ := filepath.Glob("/proc/self/fd/*")
 	for _, link := range inherited {
 		if fd, _ := strconv.Atoi(filepath.Base(link)); fd > 2 {

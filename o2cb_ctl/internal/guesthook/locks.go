@@ -17,6 +17,10 @@ import (
 	"github.com/o2cb-go/o2cb/internal/lockfile"
 )
 
+// This file takes and releases a guest's flock(2) locks. The keeper holds all of them shared, except for the host
+// file. To "prove" a lock is to take it exclusively for a moment, which shows that it has no other holder. The gate
+// is a lock file on each volume that lets only one keeper at a time change such a lock.
+
 // mode says why a keeper takes locks.
 type mode string
 
@@ -30,10 +34,10 @@ const (
 type kind string
 
 const (
-	guestFile   kind = "guest"
-	hostFile    kind = "host"
-	imageFile   kind = "image"
-	backingFile kind = "backing"
+	guestFile   kind = "guest"   // UUID/lock, which stands for the guest itself
+	hostFile    kind = "host"    // UUID/host.HOST, which shows that this host has the guest
+	imageFile   kind = "image"   // an image that the guest writes
+	backingFile kind = "backing" // a file behind such an image
 )
 
 // lock is a file that a keeper has locked.
@@ -100,6 +104,7 @@ func (s *lockSet) update(m mode) (changed bool, err error) {
 			held.Kind = l.Kind // a snapshot turns an image into a backing file
 			continue
 		}
+		// A start ends at the first failure. A guest that already runs gets as many of its locks as possible.
 		if failed := s.take(l, m); failed != nil {
 			if err = errors.Join(err, failed); m != adopting {
 				break
@@ -130,6 +135,7 @@ func (s *lockSet) stillNeeds(l *lock) bool {
 	attached := func(l *lock) bool {
 		return slices.ContainsFunc(s.Domain.Writable, func(i guestlock.Image) bool { return s.host.Path(i) == l.Path })
 	}
+	// The guest file and the host file are needed while any image on their volume is.
 	if l.Kind == imageFile || l.Kind == backingFile {
 		return attached(l)
 	}
@@ -159,7 +165,7 @@ func (s *lockSet) take(l *lock, m mode) (err error) {
 		return err
 	}
 	switch l.Kind {
-	case hostFile: // Host.Hosts locks it for a moment
+	case hostFile: // wait, because Host.Hosts locks the file for a moment to test it
 		err = l.wait(unix.LOCK_EX,
 			fmt.Errorf("another host that is also named %s has the guest: give each host its own name", s.host.Name()))
 	case backingFile: // it needs no gate, so its volume can be read-only
@@ -174,9 +180,10 @@ func (s *lockSet) take(l *lock, m mode) (err error) {
 	return err
 }
 
-// wait locks a file that others lock only briefly, or fails with late.
-func (l *lock) wait(how int, late error) error {
-	ctx, cancel := context.WithTimeoutCause(context.Background(), 20*time.Second, late)
+// wait locks a file that other processes lock only briefly. how is a mode of flock(2). After 20 seconds, it fails
+// with timeoutErr.
+func (l *lock) wait(how int, timeoutErr error) error {
+	ctx, cancel := context.WithTimeoutCause(context.Background(), 20*time.Second, timeoutErr)
 	defer cancel()
 	return lockfile.Wait(ctx, l.file, how)
 }
@@ -194,7 +201,8 @@ func (s *lockSet) share(l *lock, m mode) error {
 		return fmt.Errorf("another guest or program uses %s: run \"o2cb_ctl libvirt status\" on each host to find it",
 			l.Path)
 	}
-	// A host that has just been granted its start locks its host file last.
+	// Another host holds the guest's lock. Find its name for the message. That may take a moment, because a host
+	// that has just been granted its start locks its host file last.
 	for range 10 {
 		if hosts, _ := guestlock.HostsOn([]guestlock.Volume{l.Volume}, s.Domain.UUID); len(hosts) > 0 {
 			return fmt.Errorf("it runs on %s: shut it down there, or migrate it", strings.Join(hosts, " and "))
@@ -204,8 +212,11 @@ func (s *lockSet) share(l *lock, m mode) error {
 	return errors.New("another host is starting or stopping it: try again")
 }
 
-// relock takes a shared lock, after trying an exclusive one if prove is set. The gate keeps other
-// hosts out in between.
+// relock takes a shared lock. If prove is set, it first tries an exclusive one. The gate keeps other hosts out in
+// between.
+//
+// alone is false if the exclusive lock was refused, and is always true without prove. locked reports whether the
+// keeper now holds the shared lock.
 func (l *lock) relock(prove bool) (alone, locked bool, err error) {
 	gate, err := create(l.Volume, "gate")
 	if err != nil {
@@ -222,19 +233,22 @@ func (l *lock) relock(prove bool) (alone, locked bool, err error) {
 		}
 	}
 	if !alone && !l.Unproven {
-		return false, false, nil // a refused start must not make the next one fail
+		// The start is refused. Take no shared lock, because that could make the next start fail too. A guest that
+		// already runs (Unproven) needs its shared lock in spite of the conflict.
+		return false, false, nil
 	}
 	locked, err = guestlock.TryLock(l.file, unix.LOCK_SH)
 	return alone, locked, err
 }
 
-// prove looks for other users of the images that were locked while the guest ran.
+// prove looks for other users of the images that were locked while the guest was already running. An image with a
+// conflict stays unproven, so the next call tests it again.
 func (s *lockSet) prove() {
 	for _, l := range s.Locks {
 		if !l.Unproven {
 			continue
 		}
-		if l.Kind != imageFile {
+		if l.Kind != imageFile { // it has become a backing file, which guests may share
 			l.Conflict = false
 			continue
 		}
@@ -259,12 +273,14 @@ func (s *lockSet) volumes() (volumes []guestlock.Volume) {
 	return volumes
 }
 
+// otherHosts returns the hosts other than this one that have the guest now.
 func (s *lockSet) otherHosts() ([]string, error) {
 	hosts, err := guestlock.HostsOn(s.volumes(), s.Domain.UUID)
 	return slices.DeleteFunc(hosts, func(name string) bool { return name == s.host.Name() }), err
 }
 
-// release closes the host files last. A guest that no host has can therefore always be started.
+// release releases all locks, and the host files last. So once no host file is locked, no other lock can prevent a
+// start.
 func (s *lockSet) release() {
 	for _, last := range []bool{false, true} {
 		for _, l := range s.Locks {

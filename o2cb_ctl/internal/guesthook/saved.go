@@ -20,6 +20,10 @@ import (
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 )
 
+// This file handles starts from saved memory. The memory of a guest contains caches of its disks, so it is safe to
+// restore only while the disks are as they were when it was saved.
+
+// managedSave returns the file in which "virsh managedsave" keeps the memory of a guest.
 func (h Host) managedSave(name string) string {
 	return h.path("var/lib/libvirt/qemu/save", name+".save")
 }
@@ -57,7 +61,7 @@ func (k *keeper) refuseStaleMemory() error {
 		}
 	}
 	if path == "" {
-		return nil
+		return nil // the file is unknown, so there is no time to compare
 	}
 	for _, v := range k.Set.volumes() {
 		last, _ := v.LastStart(d.UUID)
@@ -74,8 +78,8 @@ func (k *keeper) refuseStaleMemory() error {
 	return nil
 }
 
-// restoredFile returns the file from which libvirt is restoring the guest, and when it was written.
-// The hook is not told the file's name, but the daemon or its I/O helper has it open.
+// restoredFile returns the file from which libvirt is restoring the guest, and when it was written. The path is
+// empty if it finds none. The hook is not told the file's name, but the daemon or its I/O helper has it open.
 func (k *keeper) restoredFile() (path string, saved time.Time) {
 	if len(k.Daemons) == 0 {
 		return "", saved

@@ -15,25 +15,25 @@ import (
 
 const standbyJob = "o2cb-guest standby"
 
-// The descriptors of a standby.
+// The descriptors that a standby inherits.
 const (
-	lifelineFD = 3 + iota // a pipe that reaches its end when the keeper has died
-	fifoFD
-	firstLockFD
+	lifelineFD  = 3 + iota // a pipe that reaches its end when the keeper has died
+	fifoFD                 // the keeper's FIFO
+	firstLockFD            // the locked files follow, in the order of lockSet.Locks
 )
 
 // standby is a second process that shares the keeper's open files, and so its locks. If either
 // process is killed, the other still holds the locks and starts a new standby.
 type standby struct {
 	cmd      *exec.Cmd
-	lifeline *os.File
-	exited   chan struct{}
+	lifeline *os.File      // the write end of the pipe; the keeper never writes to it
+	exited   chan struct{} // closed when the process has exited
 }
 
 // renewStandby replaces the standby with one that has the keeper's present state. After a failure
 // the keeper has no standby, and tries again at its next tick.
 func (k *keeper) renewStandby() {
-	// The old one goes first. Two of them would both take over, and then hold different locks.
+	// Stop the old standby first. Two standbys would both take over, and then hold different locks.
 	k.standby.stop()
 	k.standby = nil
 	state, err := memoryFile(k)
@@ -76,7 +76,7 @@ func (s *standby) alive() bool {
 	}
 }
 
-// stop returns when the standby has closed its files.
+// stop kills the standby, and returns when it has closed its files. s may be nil.
 func (s *standby) stop() {
 	if s != nil {
 		_ = s.cmd.Process.Kill()
@@ -85,7 +85,8 @@ func (s *standby) stop() {
 	}
 }
 
-// runStandby has the arguments NAME ROOT, and reads the keeper's state from its standard input.
+// runStandby is the main function of a standby. It has the arguments NAME ROOT, and reads the keeper's state from
+// its standard input. It waits until the keeper has died, and then becomes the keeper.
 func runStandby(args []string) error {
 	if len(args) != 2 {
 		return errors.New("only a keeper starts a standby")
@@ -104,7 +105,7 @@ func runStandby(args []string) error {
 		l.file = inherit(firstLockFD+i, l.Path)
 	}
 	lifeline := inherit(lifelineFD, "lifeline")
-	_, _ = io.Copy(io.Discard, lifeline)
+	_, _ = io.Copy(io.Discard, lifeline) // returns when the keeper has died
 	lifeline.Close()
 	k.log("has lost its keeper process. The standby has kept the locks and takes over")
 	k.report = h.readReport(k.Set.Domain.UUID)

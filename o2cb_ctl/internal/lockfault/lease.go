@@ -21,16 +21,18 @@ import (
 // listTimeout bounds the listing of the domains, which blocks while a process joins or leaves one.
 const listTimeout = 500 * time.Millisecond
 
-// taggedLease is a lease that this node has with PassOn.
+// taggedLease is a lease that this node has taken with PassOn. Its tag is a file in the domain that marks it as
+// such.
 type taggedLease struct {
 	target
-	path string      // of its tag
-	tag  os.FileInfo // each release removes the tag, so it identifies the ownership
+	path string      // the path of its tag
+	tag  os.FileInfo // each release removes the tag, so another file there means another ownership
 }
 
 // abandonedLeases finds the leases with PassOn that this node still has, although no process has them open.
 func (m machine) abandonedLeases(ctx context.Context, domains []string) (faults []Fault, err error) {
 	leases := m.taggedLeases(domains)
+	// Look twice, because a lease may be on its way to its next holder.
 	for _, pause := range []time.Duration{0, confirmAfter} {
 		if len(leases) == 0 {
 			return nil, nil
@@ -51,6 +53,7 @@ func (m machine) abandonedLeases(ctx context.Context, domains []string) (faults 
 	return faults, nil
 }
 
+// wasReleased reports whether the lease has been released since its tag was found.
 func (l taggedLease) wasReleased() bool {
 	tag, err := os.Stat(l.path)
 	return err != nil || !os.SameFile(tag, l.tag)
@@ -62,7 +65,8 @@ func (m machine) leaseDomains(ctx context.Context, sleepers []sleeper) []string 
 		return smallfile.Directories(m.status.Stack.DLMFS)
 	})
 	return slices.DeleteFunc(domains, func(domain string) bool {
-		// An unlink keeps the directory locked, perhaps for good. Each listing would then cost a thread.
+		// A sleeping unlink keeps the directory locked, perhaps forever. Each attempt to list it would then block a
+		// thread.
 		isLocked := slices.ContainsFunc(sleepers, func(s sleeper) bool {
 			return s.unlinks && s.lock.mayBe(target{domain: domain})
 		})
@@ -70,10 +74,11 @@ func (m machine) leaseDomains(ctx context.Context, sleepers []sleeper) []string 
 	})
 }
 
+// taggedLeases returns the leases in the domains that have a tag.
 func (m machine) taggedLeases(domains []string) (leases []taggedLease) {
 	mount := m.status.Stack.DLMFS
 	for _, domain := range domains {
-		if domain == owner.DomainName { // its leases never pass on
+		if domain == owner.DomainName { // clinit's leases never use PassOn
 			continue
 		}
 		names, _ := dlmfs.TaggedLeases(filepath.Join(mount, domain)) // the node may have left it

@@ -1,8 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package lockfault finds the locks of this node that do not move without help: requests that are stuck in the
-// kernel, leases that should have passed on, and the effects of a backup that reads dlmfs.
-// It takes no lock, and reports nothing when in doubt.
+// Package lockfault finds the locks of this node that will not be granted without help: requests that are stuck in
+// the kernel, leases that should have passed to another node, and the effects of a backup that reads dlmfs. It
+// takes no lock, and reports nothing when in doubt.
+//
+// In dlmfs, a directory is a lock domain, a file is a lock, and opening the file requests the lock. The package
+// uses these words:
+//
+//   - A sleeper is a thread that sleeps in the kernel while it opens or removes such a file.
+//   - A suspect is a sleeper that has slept for so long that it may be stuck.
+//   - A target is what is known about the identity of a lock.
+//   - A gate is a helper lock that serializes the exclusive requests for another lock.
+//   - A lease is a lock with one long-term owner. With the option PassOn, it should pass to another node when its
+//     owner ends.
+//   - A foreign reader is a program that opens the file of a lock as if it were an ordinary file.
 package lockfault
 
 import (
@@ -51,8 +62,8 @@ func Find(ctx context.Context, system libo2cb.Options, status libo2cb.Status) []
 	return FindIn(ctx, system, status, "")
 }
 
-// FindIn is like Find for one domain, or for all if only is empty.
-func FindIn(ctx context.Context, system libo2cb.Options, status libo2cb.Status, only string) []Fault {
+// FindIn is like Find, but examines one domain. If onlyDomain is empty, it examines all.
+func FindIn(ctx context.Context, system libo2cb.Options, status libo2cb.Status, onlyDomain string) []Fault {
 	isThisMachine := system.Root == "" || system.Root == "/"
 	hasLocks := status.Online && status.Stack.DLMFS != ""
 	canInspect := isThisMachine && hasLocks && seesAllHolders()
@@ -66,15 +77,16 @@ func FindIn(ctx context.Context, system libo2cb.Options, status libo2cb.Status, 
 	if err != nil {
 		return nil
 	}
-	// All of these can block while a process joins a domain.
+	// Each of the three searches can block while a process joins a domain. One that fails or times out finds
+	// nothing.
 	stuck, _ := patience.Until(ctx, func() ([]Fault, error) { return m.stuckRequests(ctx, sleepers) })
-	isOther := func(domain string) bool { return only != "" && domain != only }
+	isOther := func(domain string) bool { return onlyDomain != "" && domain != onlyDomain }
 	domains := slices.DeleteFunc(m.leaseDomains(ctx, sleepers), isOther)
-	read, _ := patience.Until(ctx, func() ([]Fault, error) {
+	fromReaders, _ := patience.Until(ctx, func() ([]Fault, error) {
 		return append(m.foreignReaders(sleepers), m.blockedLeases(domains)...), nil
 	})
 	abandoned, _ := patience.Until(ctx, func() ([]Fault, error) { return m.abandonedLeases(ctx, domains) })
-	return slices.DeleteFunc(slices.Concat(stuck, abandoned, read), func(f Fault) bool { return isOther(f.Domain) })
+	return slices.DeleteFunc(slices.Concat(stuck, abandoned, fromReaders), func(f Fault) bool { return isOther(f.Domain) })
 }
 
 // seesAllHolders reports whether this process may read the descriptors of all processes. Root may not in a
@@ -99,8 +111,9 @@ func hasFailingNode(s libo2cb.Status) bool {
 	return len(s.Fencing.Overdue)+len(s.Fencing.Unrecovered) > 0 || slices.ContainsFunc(s.Cluster.Nodes, isUnreachable)
 }
 
-// mayBeHeld returns a function that reports whether a process of this node has a lock open. It also says so of
-// all locks in a domain with a stopped process, because a granted lock can be in transit to that process.
+// mayBeHeld returns a function that reports whether a process of this node may hold a lock. That is so if a process
+// has the lock open. It is also so for all locks of a domain that a stopped process uses, because a granted lock
+// can be in transit to that process.
 func (m machine) mayBeHeld(ctx context.Context) (func(target) bool, error) {
 	domains, _, err := usage.New("/", stack.New("/", nil)).Look(ctx)
 	var open []target

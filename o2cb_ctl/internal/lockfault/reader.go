@@ -17,8 +17,11 @@ import (
 // readerAfter is how long a foreign reader may wait before it is reported.
 const readerAfter = 10 * time.Second
 
-// isForeignRead reports whether an open comes from a program that takes a lock for an ordinary file. The C
-// library always adds O_CREAT. libo2dlm opens a name in an open directory, with the flags of dlmfs.Take.
+// isForeignRead reports whether an open comes from a program that mistakes a lock for an ordinary file. byPath says
+// that the call names no open directory.
+//
+// Neither lock library opens a file like that. The C library always adds O_CREAT. libo2dlm opens a name in an open
+// directory, with the flags of dlmfs.Take.
 func isForeignRead(flags uint64, byPath bool) bool {
 	isOurs := !byPath && flags&^unix.O_NONBLOCK == unix.O_CLOEXEC|unix.O_NOFOLLOW
 	return flags&(unix.O_ACCMODE|unix.O_CREAT) == unix.O_RDONLY && !isOurs
@@ -45,7 +48,8 @@ func (m machine) foreignReaders(sleepers []sleeper) (faults []Fault) {
 	return faults
 }
 
-// blockedLeases returns the leases that a candidate of this node has found blocked.
+// blockedLeases returns a fault for each lease that a process of this node cannot take although it has no owner.
+// That process has left a dlmfs.BlockedTag.
 func (m machine) blockedLeases(domains []string) (faults []Fault) {
 	for _, domain := range domains {
 		leases, _ := dlmfs.BlockedLeases(filepath.Join(m.status.Stack.DLMFS, domain)) // the node may have left it

@@ -22,17 +22,18 @@ type sleeper struct {
 	lock     target
 	pid      int
 	dir      string // the thread's directory in /proc
-	sleeps   string // it changes when the thread wakes up
-	unlinks  bool
-	mayQueue bool // it opens the lock without O_NONBLOCK, or its flags are not known
-	foreign  bool // see isForeignRead
-	inDLM    bool // it is inside the lock manager, which waits for a reply or a recovery
+	sleeps   string // how often the thread has gone to sleep; the same value later means the same sleep
+	unlinks  bool   // the call is an unlink, not an open
+	mayQueue bool   // it opens the lock without O_NONBLOCK, or its flags are not known
+	foreign  bool   // see isForeignRead
+	inDLM    bool   // it is inside the lock manager, which waits for a reply or a recovery
 }
 
 // sleepers returns the sleepers of all processes.
 func (m machine) sleepers(ctx context.Context) (all []sleeper, err error) {
 	err = m.proc.Programs(ctx, func(p procfs.Program) {
 		for _, dir := range p.Threads() {
+			// Only a thread in uninterruptible sleep, state D, can be a sleeper.
 			if stat, err := procfs.ReadStat(dir); err != nil || stat.State != "D" {
 				continue
 			}
@@ -62,8 +63,9 @@ func readStack(dir string) string {
 
 // sleepTime returns how long a thread has not run, or 0 if the kernel does not say.
 //
-// The scheduler notes the last run by the clock of that processor. These clocks omit interrupts and stolen
-// time, and so drift apart. A thread of this process therefore moves there to read the current time.
+// The scheduler records the last run by the clock of the processor on which the thread ran. These clocks omit
+// interrupts and stolen time, and so drift apart. A thread of this process therefore moves to that processor, and
+// reads the time of its own last run as the current time.
 func sleepTime(dir string) time.Duration {
 	const processorField = 39 - 3 // in proc_pid_stat(5), counted from the field after the command
 	stat, _ := smallfile.Read(filepath.Join(dir, "stat"))

@@ -15,8 +15,12 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb"
 )
 
-// stuckAfter returns a time that outlasts a node's failure, also one that this node cannot see. The longest is a
-// network split: the idle timeout, a dead time until the loser resets itself, and another until it is declared dead.
+// stuckAfter returns how long a thread must have slept to be a suspect. The time outlasts a node's failure, also
+// one that this node cannot see. The dead time is how long a node may write no heartbeat before it is declared
+// dead.
+//
+// The longest failure is a network split. It takes the idle timeout, a dead time until the loser resets itself, and
+// another dead time until it is declared dead.
 func stuckAfter(t libo2cb.Timing) time.Duration {
 	return 2 * (time.Duration(t.DeadTimeS)*time.Second + time.Duration(t.IdleTimeoutMS)*time.Millisecond)
 }
@@ -37,6 +41,7 @@ func (m machine) stuckRequests(ctx context.Context, sleepers []sleeper) (faults 
 	if suspects, err = m.unexplained(ctx, suspects, sleepers); len(suspects) == 0 {
 		return nil, err
 	}
+	// Confirm the result after a pause, and report only the threads that have not woken up in between.
 	time.Sleep(confirmAfter)
 	if sleepers, err = m.sleepers(ctx); err != nil {
 		return nil, err
@@ -59,12 +64,14 @@ func (m machine) isOnDLMFS(t target) bool {
 	return t.domain != "" && err == nil
 }
 
-// mayShareLock reports whether another sleeper may wait for the lock of a suspect.
+// mayShareLock reports whether another sleeper may wait for the lock of a suspect. A sleeper whose domain is not
+// recognized may wait for any lock.
 func (m machine) mayShareLock(suspect, other sleeper) bool {
 	return other.lock.mayBe(suspect.lock) || !m.isOnDLMFS(target{domain: other.lock.domain})
 }
 
-// unexplained returns the suspects that have none of the three reasons to sleep.
+// unexplained returns the suspects that have none of the three reasons to sleep that stuckRequests lists. It
+// returns none during a recovery.
 func (m machine) unexplained(ctx context.Context, suspects, sleepers []sleeper) ([]sleeper, error) {
 	suspects = slices.DeleteFunc(suspects, func(s sleeper) bool {
 		return slices.ContainsFunc(sleepers, func(o sleeper) bool { return o.inDLM && m.mayShareLock(s, o) })
@@ -83,7 +90,8 @@ func (m machine) unexplained(ctx context.Context, suspects, sleepers []sleeper) 
 	return m.withoutQueued(suspects, sleepers), nil
 }
 
-// recovers reports whether a thread of the kernel recovers a domain, or is delayed in giving up a lock.
+// recovers reports whether a kernel thread is recovering a domain, or is delayed in giving up a lock. Either can
+// explain any wait.
 func (m machine) recovers(ctx context.Context) (found bool, err error) {
 	err = m.proc.Each(ctx, func(pid int) {
 		dir := m.proc.Process(pid)
@@ -104,6 +112,7 @@ func isRecovering(stack string) bool {
 	return strings.Contains(stack, " dlm_recovery_thread+") && !isIdle
 }
 
+// describe returns the text of the fault for a stuck sleeper.
 func (m machine) describe(s sleeper) string {
 	call, effect := "a request for", "that lock can hang on all nodes"
 	if s.unlinks {

@@ -17,9 +17,10 @@ import (
 // target is what is known of a lock. A field is empty if it is not known.
 type target struct {
 	domain, name string
-	gate         string // it identifies the lock also without the name
+	gate         string // the name of the lock's gate, which identifies the lock even if name is unknown
 }
 
+// named returns the target of a lock whose name is known.
 func named(domain, name string) target { return target{domain, name, dlmfs.Gate(name)} }
 
 // mayBe reports whether two targets may be the same lock.
@@ -40,22 +41,23 @@ func (t target) String() string {
 // byPath says that the call names no open directory. It returns zeros for any other call. See proc_pid_syscall(5).
 func readCall(dir string) (lock target, flags uint64, byPath bool) {
 	text, _ := smallfile.Read(filepath.Join(dir, "syscall")) // Sscanf then fails
-	var call, at, address uint64
-	if _, err := fmt.Sscanf(text, "%d %v %v %v", &call, &at, &address, &flags); err != nil {
+	var call, dirFD, pathAddress uint64
+	if _, err := fmt.Sscanf(text, "%d %v %v %v", &call, &dirFD, &pathAddress, &flags); err != nil {
 		return target{}, 0, false
 	}
 	if call != unix.SYS_OPENAT && call != unix.SYS_UNLINKAT {
 		return target{}, 0, false
 	}
-	byPath = int32(at) == unix.AT_FDCWD
-	path, ok := readString(dir, address)
+	byPath = int32(dirFD) == unix.AT_FDCWD
+	path, ok := readString(dir, pathAddress)
 	if !ok {
 		return target{}, flags, byPath
 	}
+	// Resolve a relative path as the kernel does: from the open directory, or from the working directory.
 	if !filepath.IsAbs(path) {
 		link := "cwd"
 		if !byPath {
-			link = fmt.Sprint("fd/", int32(at))
+			link = fmt.Sprint("fd/", int32(dirFD))
 		}
 		parent, err := os.Readlink(filepath.Join(dir, link))
 		if err != nil {
@@ -81,8 +83,9 @@ func readString(dir string, address uint64) (path string, ok bool) {
 	return unix.ByteSliceToString(text[:n]), n > 0
 }
 
-// cancelledTarget returns the lock of a wait thread of libo2dlm whose request has timed out, which erases the
-// name. A thread that has a gate in its own descriptor table requests the lock of that gate.
+// cancelledTarget returns the lock of a wait thread of libo2dlm whose request has timed out. libo2dlm erases the
+// name of such a request, so the lock has to be found in another way. The thread has its own descriptor table. A
+// gate that is open there, and not in the process's table, is the gate of the requested lock.
 func cancelledTarget(dir, domainPath string) target {
 	t := target{domain: filepath.Base(domainPath)}
 	descriptors, _ := os.ReadDir(filepath.Join(dir, "fd")) // without them, only the domain is known
@@ -95,6 +98,7 @@ func cancelledTarget(dir, domainPath string) target {
 			t.gate = file
 		}
 	}
+	// The gate of a long name contains only a hash, so the name stays unknown.
 	if name, isShort := strings.CutPrefix(t.gate, dlmfs.GatePrefix); isShort {
 		t.name = name
 	}

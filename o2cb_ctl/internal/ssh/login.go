@@ -14,9 +14,9 @@ import (
 	"time"
 )
 
-// LoginError is a machine on which no command can run as root.
+// LoginError reports that commands cannot run as root on a machine.
 type LoginError struct {
-	Host, What, Fix string
+	Host, What, Fix string // the machine, the problem, and what to do about it
 	// NeedsAnswer is true if the login may work when ssh or sudo can ask a question.
 	NeedsAnswer bool
 	// NeedsPassword is true if that question is for the password of sudo.
@@ -27,30 +27,34 @@ type LoginError struct {
 
 func (e *LoginError) Error() string { return fmt.Sprintf("%s: %s; %s", e.Host, e.What, e.Fix) }
 
-// Login opens the connection to a machine. ssh and sudo ask for what they need at the terminal, so
-// there must be one login at a time. The address is for a name that neither ssh's configuration nor
-// the resolver knows; it may be missing.
+// Login opens the connection to a machine, and finds out how to become root there. ssh and sudo may ask questions
+// at the terminal, so only one Login may run at a time.
+//
+// address is used if neither ssh's configuration nor the resolver knows the name. It may be the zero value.
 func (s *Shell) Login(ctx context.Context, name string, address netip.Addr) (*Host, error) {
 	h := &Host{Name: name, target: name, shell: s}
 	s.hosts = append(s.hosts, h)
-	reachable := name // what a person can give to ssh
+	manualArgs := name // the arguments with which a person can make the same connection
 	if address.IsValid() && !h.isKnown(ctx) {
-		reachable = address.String()
-		if !h.hasKey(ctx, name) && h.hasKey(ctx, reachable) {
-			h.target = reachable
+		manualArgs = address.String()
+		// Check the host key under the name, unless ssh knows a key only for the address.
+		if !h.hasKey(ctx, name) && h.hasKey(ctx, manualArgs) {
+			h.target = manualArgs
 		} else {
-			h.options = []string{"-o", "HostName=" + reachable, "-o", "HostKeyAlias=" + name}
-			reachable = "-o HostKeyAlias=" + name + " " + reachable
+			h.options = []string{"-o", "HostName=" + manualArgs, "-o", "HostKeyAlias=" + name}
+			manualArgs = "-o HostKeyAlias=" + name + " " + manualArgs
 		}
 	}
-	h.byHand = reachable
-	out, wrong, err := h.output(h.ssh(ctx, h.target, started+"; sh -c "+Quote("id -u; "+trySudo)))
+	h.byHand = manualArgs
+	// The command prints the user's ID, and then why sudo cannot be used. No output means that the login has
+	// failed.
+	out, stderr, err := h.output(h.ssh(ctx, h.target, started+"; sh -c "+Quote("id -u; "+trySudo)))
 	if out == "" {
-		refused := strings.Contains(wrong, "Host key verification failed") || strings.Contains(wrong, "Permission denied")
+		refused := strings.Contains(stderr, "Host key verification failed") || strings.Contains(stderr, "Permission denied")
 		failure := &LoginError{
 			Host:        name,
-			What:        "ssh cannot log in: " + lastLine(wrong, err),
-			Fix:         "try: ssh " + reachable + " true",
+			What:        "ssh cannot log in: " + lastLine(stderr, err),
+			Fix:         "try: ssh " + manualArgs + " true",
 			NeedsAnswer: refused && !s.std.CanAsk(),
 			ThroughSudo: refused && os.Getenv("SUDO_USER") != "" && os.Getenv("SUDO_USER") != "root",
 		}
@@ -67,6 +71,7 @@ func (s *Shell) Login(ctx context.Context, name string, address netip.Addr) (*Ho
 func (h *Host) isKnown(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
+	// ssh -G prints the configuration for a destination. A HostName that differs from the name counts as known.
 	config, _ := h.ssh(ctx, "-G", h.Name).Output()
 	for line := range strings.Lines(string(config)) {
 		if name, is := strings.CutPrefix(strings.TrimSpace(line), "hostname "); is && !strings.EqualFold(name, h.Name) {
@@ -101,7 +106,7 @@ func (h *Host) hasKey(ctx context.Context, destination string) bool {
 	return false
 }
 
-// Here returns this machine.
+// Here is like Login for this machine, which needs no ssh.
 func (s *Shell) Here(ctx context.Context, name string) (*Host, error) {
 	h := &Host{Name: name, shell: s, here: true}
 	s.hosts = append(s.hosts, h)
@@ -116,26 +121,28 @@ func (s *Shell) Here(ctx context.Context, name string) (*Host, error) {
 // when the host name cannot be resolved.
 const trySudo = `said=$(LC_ALL=C sudo -n true 2>&1) || echo "${said:-sudo has failed}"`
 
-// become finds out how a command gets the rights of root, from what trySudo printed.
-func (h *Host) become(ctx context.Context, user, sudo string) error {
-	sudo = strings.TrimSpace(sudo)
+// become finds out how a command gets the rights of root. uid is the ID of the user who has logged in, and
+// sudoError is the output of trySudo.
+func (h *Host) become(ctx context.Context, uid, sudoError string) error {
+	sudoError = strings.TrimSpace(sudoError)
 	switch {
-	case user == "0":
+	case uid == "0":
 		return nil
-	case sudo == "":
+	case sudoError == "":
 		h.sudo = "sudo -n "
 		return nil
-	case !strings.Contains(sudo, "password is required") && !strings.Contains(sudo, "authentication is required"): // sudo, sudo-rs
+	case !strings.Contains(sudoError, "password is required") && !strings.Contains(sudoError, "authentication is required"): // sudo, sudo-rs
 		fix := "name another user: --ssh 'ssh -l USER'"
 		if h.here {
 			fix = "type the command as root"
 		}
-		return &LoginError{Host: h.Name, What: "this user is not root and cannot use sudo: " + lastLine(sudo, nil), Fix: fix}
+		return &LoginError{Host: h.Name, What: "this user is not root and cannot use sudo: " + lastLine(sudoError, nil), Fix: fix}
 	}
 	return h.findPassword(ctx)
 }
 
-// findPassword finds the password of sudo. It is that of the last machine, or else the one that a person types.
+// findPassword finds the password for sudo. It tries the one that has worked on the previous machine, and then asks
+// the user.
 func (h *Host) findPassword(ctx context.Context) error {
 	h.sudo = "sudo -S -p '' "
 	h.password = h.shell.Password.get()

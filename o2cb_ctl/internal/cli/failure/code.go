@@ -33,20 +33,20 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 )
 
-// codeRule gives failures of one kind their machine code.
+// codeRule gives one kind of error its code, such as E_USAGE, which programs read in the output of --json.
 type codeRule struct {
 	code    string
-	of      string // the names of the error in the libraries: package.Name; empty for a kind that is no library's
+	of      string // the exported errors that it covers, each as package.Name; empty if none is a library's
 	matches func(error) bool
-	meaning string // for people who handle the code
+	meaning string // the explanation in docs/schema/errors.md
 }
 
-// is is the rule for an error variable.
+// is returns the rule for an error variable, which matches with errors.Is.
 func is(code, of string, target error, meaning string) codeRule {
 	return codeRule{code, of, func(err error) bool { return errors.Is(err, target) }, meaning}
 }
 
-// as is the rule for an error type.
+// as returns the rule for an error type, which matches with errors.As.
 func as[T error](code, meaning string) codeRule {
 	kind := reflect.TypeFor[T]()
 	if kind.Kind() == reflect.Pointer {
@@ -54,7 +54,7 @@ func as[T error](code, meaning string) codeRule {
 	}
 	name := kind.String()
 	if pkg := kind.PkgPath(); pkg == "main" || strings.Contains(pkg, "/o2cb_ctl") {
-		name = "" // the command's own
+		name = "" // the type belongs to o2cb_ctl, and not to a library
 	}
 	return codeRule{code, name, func(err error) bool { _, found := errors.AsType[T](err); return found }, meaning}
 }
@@ -62,9 +62,8 @@ func as[T error](code, meaning string) codeRule {
 // codeFailed is the code of a failure that no rule knows.
 const codeFailed = "E_FAILED"
 
-// codes returns the rules. The first that matches counts: causes stand before
-// what wraps them, so that a code names the cause as closely as it is known. Codes
-// do not change from release to release.
+// codes returns all rules. The first rule that matches an error decides. So the rules for causes come before those
+// for the errors that wrap them, and the code is as specific as possible. Codes do not change between releases.
 func codes() []codeRule {
 	all := [][]codeRule{commandCodes(), clusterCodes(), configurationCodes(),
 		heartbeatCodes(), lockCodes(), wrapperCodes(), systemCodes()}
@@ -229,7 +228,7 @@ func lockCodes() []codeRule {
 	}
 }
 
-// wrapperCodes are the rules for errors of which only the place is known.
+// wrapperCodes are the rules for errors without a more specific cause. Most say only which operation has failed.
 func wrapperCodes() []codeRule {
 	return []codeRule{
 		is("E_CANCELLED", "", context.Canceled, "the command was interrupted"),
@@ -248,7 +247,7 @@ func wrapperCodes() []codeRule {
 	}
 }
 
-// systemCodes are the rules for what else the system said.
+// systemCodes are the rules of last resort, mostly for the errors of system calls.
 func systemCodes() []codeRule {
 	return []codeRule{
 		is("E_NO_SUCH_FILE", "rootpath.ErrNoKernel", unix.ENOENT, "a file is missing"),

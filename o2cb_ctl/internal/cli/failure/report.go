@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package failure prints how a verb of o2cb_ctl failed: a line for people, a document for
-// programs. Each error of the libraries has a machine code, which never changes; the table
-// stands in code.go, and docs/schema/errors.md is made from it.
+// Package failure reports the error of a verb, which is a subcommand of o2cb_ctl. It prints one line for people,
+// and with --json a document for programs. Each error of the libraries has a machine code, which never changes. The
+// table of codes is in code.go, and docs/schema/errors.md is generated from it.
 package failure
 
 import (
@@ -26,38 +26,38 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/front"
 )
 
-// invalidDefinition is a definition that is not imported.
+// invalidDefinition wraps the error of a cluster definition that cannot be imported.
 type invalidDefinition struct{ error }
 
 func (e invalidDefinition) Unwrap() error { return e.error }
 
-// BadDefinition makes an error one of a definition.
+// BadDefinition gives an error the code E_INVALID_DEFINITION.
 func BadDefinition(err error) error { return invalidDefinition{err} }
 
-// invalidAnswers is an answer file that is not followed.
+// invalidAnswers wraps the error of an answer file that cannot be used.
 type invalidAnswers struct{ error }
 
 func (e invalidAnswers) Unwrap() error { return e.error }
 
-// BadAnswers makes an error one of an answer file.
+// BadAnswers gives an error the code E_INVALID_ANSWERS.
 func BadAnswers(err error) error { return invalidAnswers{err} }
 
-// Report is what a verb with --json prints of a failure.
+// Report is the document that a verb with --json prints after a failure.
 type Report struct {
 	Error Detail `json:"error"`
-	// Done is what the verb prints when it succeeds, of what it did before it failed.
+	// Done describes what the verb has changed before it failed, in the format of its output after a success.
 	Done any `json:"done,omitempty"`
 }
 
 // Detail is what is known of the failure.
 type Detail struct {
 	Code    string `json:"code"`
-	Message string `json:"message"` // what stands on standard error
+	Message string `json:"message"` // the message that is also printed to standard error
 	Op      string `json:"op,omitempty"`
 	Path    string `json:"path,omitempty"`
 	Value   string `json:"value,omitempty"` // what was written
 	Errno   string `json:"errno,omitempty"` // its name, such as EBUSY
-	// Findings are the rules that a text breaks.
+	// Findings lists the errors in a configuration or a settings file.
 	Findings []cluster.Finding `json:"findings,omitempty"`
 }
 
@@ -128,14 +128,14 @@ const UsageStatus = "usage-status"
 // UsageFlag is the annotation that limits UsageStatus to command lines with this flag.
 const UsageFlag = "usage-flag"
 
-// Print prints a failure of a verb and returns the exit status: one line for
-// people on standard error and, when the verb was to print JSON, the same for
-// programs on standard output. There, because who parses the output of a verb
-// gets a document whatever happens, and needs no second channel to learn why.
+// Print prints the error of a verb, and returns the exit status. It writes one line to standard error. If the verb
+// was asked for JSON, it also writes a [Report] to standard output, so that a program always gets a document and
+// need not read standard error.
 func Print(env *front.Env, verb *cobra.Command, args []string, err error) int {
 	if silent, is := errors.AsType[cli.SilentError](err); is {
 		return silent.Status
 	}
+	// The status is 1, unless the verb has its own for usage errors, or the error carries one.
 	code := 1
 	flag := verb.Annotations[UsageFlag]
 	hasFlag := flag == "" || slices.Contains(args, flag) || slices.Contains(args, flag+"=true")
@@ -160,8 +160,8 @@ func Print(env *front.Env, verb *cobra.Command, args []string, err error) int {
 	return cli.Refuse(env.Std.Err, "o2cb_ctl", message, code)
 }
 
-// wantsJSON reports whether a verb was to print JSON. A command line that could not
-// be parsed may not have come as far as the flag.
+// wantsJSON reports whether a verb was asked for JSON. It also searches args, because the parser may have failed
+// before it reached the flag.
 func wantsJSON(verb *cobra.Command, args []string) bool {
 	flag := verb.Flags().Lookup("json")
 	if flag == nil {

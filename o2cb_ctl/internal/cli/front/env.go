@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package front is what the verbs of o2cb_ctl share: the flags that name a machine, its
-// files and its node, and through them libo2cb's front door, [libo2cb.Manager]; the flags of
-// verbs that change something or wait; and how refused files are explained.
+// Package front has what the verbs (the subcommands) of o2cb_ctl share:
+//
+//   - the flags that select a machine, its files and its node, and the [libo2cb.Manager] for these flags;
+//   - the flags of verbs that change something or wait;
+//   - the output of progress, of the errors in a file, and of changes to the system log.
 //
 // A program that does not control the cluster needs package cli only.
 package front
@@ -35,15 +37,15 @@ import (
 // Env is what a verb runs in: its streams, and the flags that all verbs share.
 type Env struct {
 	Std       cli.Streams
-	Root      string
-	Config    string
-	LocalNode string
+	Root      string // --root: the directory that stands for /
+	Config    string // --config: the path of cluster.conf, without Root
+	LocalNode string // --local-node; empty to find the node by the host name
 	Verbose   bool
-	trust     bool // --trust-disks of the verbs that start heartbeats
-	changed   changes
+	trust     bool    // --trust-disks of the verbs that start heartbeats
+	changed   changes // what this command has changed in the kernel
 
 	Timeout  Wait            // --timeout of the verbs that wait
-	limited  context.Context // which ends after it; nil without
+	limited  context.Context // ends when Timeout has passed; nil without --timeout
 	endLimit context.CancelFunc
 
 	// StartsOrStops makes Finish correct the state of the unit even if the command had nothing to change.
@@ -87,12 +89,12 @@ func (env *Env) AdviseForImage(err error, advice string) error {
 	return cli.Reworded(fmt.Sprintf("%v below %s; correct --root, or %s", rootpath.ErrNoKernel, env.Root, advice), err)
 }
 
-// Manager returns the front door of the library, as the flags have it.
+// Manager returns a Manager with [Env.Options].
 func (env *Env) Manager(permissive bool) *libo2cb.Manager {
 	return libo2cb.New(env.Options(permissive))
 }
 
-// DryRun returns what says what the front door would do, as the flags have it.
+// DryRun returns a DryRun with [Env.Options]. It reports what a Manager would do.
 func (env *Env) DryRun(permissive bool) *libo2cb.DryRun {
 	return libo2cb.NewDryRun(env.Options(permissive))
 }
@@ -103,7 +105,8 @@ func (env *Env) notify(message string) {
 	cli.Printf(env.Std.Err, "o2cb_ctl: %s\n", message)
 }
 
-// Options returns what the flags say about the front door.
+// Options returns the library's options for the flags. permissive is the flag --permissive, which accepts some
+// errors in the configuration.
 func (env *Env) Options(permissive bool) libo2cb.Options {
 	options := libo2cb.Options{
 		Root:       env.Root,
@@ -128,10 +131,10 @@ func (env *Env) Options(permissive bool) libo2cb.Options {
 	return options
 }
 
-// Caution is the flags --dry-run and --yes of the verbs that change something.
+// Caution holds the flags --dry-run and --yes of the verbs that change something.
 type Caution struct{ DryRun, Yes bool }
 
-// AddDryRun adds the flag of the verbs that never ask.
+// AddDryRun adds only --dry-run, for verbs that never ask for confirmation.
 func (c *Caution) AddDryRun(flags *pflag.FlagSet) {
 	flags.BoolVar(&c.DryRun, "dry-run", false, "print the steps, and do nothing")
 }
@@ -142,10 +145,10 @@ func (c *Caution) Add(flags *pflag.FlagSet) {
 	flags.BoolVarP(&c.Yes, "yes", "y", false, "do not ask")
 }
 
-// PrintDryRun prints the steps that would be taken, or that there is nothing to do.
-func (env *Env) PrintDryRun(steps, nothing string) error {
+// PrintDryRun prints the steps that would be taken. If there are none, it prints the message noSteps.
+func (env *Env) PrintDryRun(steps, noSteps string) error {
 	if steps == "" {
-		_, err := cli.PrintLine(env.Std.Out, nothing)
+		_, err := cli.PrintLine(env.Std.Out, noSteps)
 		return err
 	}
 	_, err := fmt.Fprint(env.Std.Out, steps, cli.DryRunDone, "\n")
@@ -183,13 +186,13 @@ func (env *Env) TimeIsUp() bool {
 	return env.limited != nil && errors.Is(env.limited.Err(), context.DeadlineExceeded)
 }
 
-// Wait is a time to wait for: seconds, as flock(1) takes them, or with a unit.
+// Wait is the value of a flag for a duration. It accepts plain seconds, as flock(1) does, or a number with a unit.
 type Wait struct {
 	time.Duration
-	Given bool
+	Given bool // the flag was on the command line
 }
 
-// Set reads it.
+// Set implements pflag.Value. It parses a duration.
 func (w *Wait) Set(text string) error {
 	d, err := time.ParseDuration(text)
 	if seconds, failed := strconv.ParseFloat(text, 64); failed == nil {
@@ -202,7 +205,7 @@ func (w *Wait) Set(text string) error {
 	return nil
 }
 
-// String returns it with its unit, empty when it was not set.
+// String returns the duration with its unit, or "" if the flag was not given.
 func (w *Wait) String() string {
 	if !w.Given {
 		return ""
@@ -210,7 +213,7 @@ func (w *Wait) String() string {
 	return w.Duration.String()
 }
 
-// Type names it in usage messages.
+// Type returns the name of the value's type for usage messages.
 func (w *Wait) Type() string { return "time" }
 
 // FileName returns the file that a verb's optional argument names.
@@ -224,10 +227,9 @@ func (env *Env) FileName(args []string) string {
 	return env.Path(args[0])
 }
 
-// Read parses the file that a verb's optional argument names. It is opened and
-// read like any other: what a pipe says counts, and a missing file is an error,
-// although to the C tools it is an empty configuration. Who asks about a file
-// wants to know.
+// Read parses the configuration that a verb's optional argument names. The file may be a pipe. A missing file is an
+// error, although the C tools treat it as an empty configuration: a user who asks about a file wants to know that
+// it is missing.
 func (env *Env) Read(ctx context.Context, args []string) (*conf.File, conf.Findings, error) {
 	name := env.FileName(args)
 	shown, text, err := env.Text(ctx, name)
@@ -249,8 +251,8 @@ func (env *Env) Text(ctx context.Context, name string) (shown string, text []byt
 	return name, text, err
 }
 
-// Unread explains why a configuration was not read. Without a name on the command line a missing
-// file is not a misspelt name, but one that is still to be made.
+// Unread returns the error for a configuration that could not be read. If args name no file and the default one is
+// missing, the error says that it has yet to be created.
 func Unread(name string, args []string, err error) error {
 	if len(args) == 0 && errors.Is(err, fs.ErrNotExist) {
 		return cli.Reworded((&libo2cb.UnknownClusterError{Config: name, Missing: true}).Error(), err)
@@ -261,11 +263,11 @@ func Unread(name string, args []string, err error) error {
 // SuggestInit rewords an error that advises "o2cb_ctl online" on a machine that has no cluster to bring online.
 func (env *Env) SuggestInit(err error) error {
 	const online = "o2cb_ctl online"
-	_, unread := os.Stat(env.Path(libo2cb.DefaultConfig))
-	if !errors.Is(unread, fs.ErrNotExist) || env.Config != libo2cb.DefaultConfig {
+	_, statErr := os.Stat(env.Path(libo2cb.DefaultConfig))
+	if !errors.Is(statErr, fs.ErrNotExist) || env.Config != libo2cb.DefaultConfig {
 		return err
 	}
-	// init replaces neither a corrected command line, nor a restart, nor a step in the conversion of a volume.
+	// Keep the advice if it corrects a command line, or is a part of a restart or of the conversion of a volume.
 	meansOnline := cli.IsUsage(err) ||
 		strings.Contains(err.Error(), "o2cb_ctl offline") ||
 		errors.Is(err, heartbeat.ErrStack)
@@ -275,8 +277,8 @@ func (env *Env) SuggestInit(err error) error {
 	return cli.Reworded(strings.Replace(err.Error(), online, "o2cb_ctl init", 1), err)
 }
 
-// ReadUntil opens and reads a source until its end or that of ctx: a pipe may
-// never say anything. A read that ctx has ended goes on in the background.
+// ReadUntil opens a source and reads all of it, unless ctx ends first: a pipe may never deliver anything. The
+// abandoned read then continues in the background.
 func ReadUntil(ctx context.Context, open func() (io.ReadCloser, error)) ([]byte, error) {
 	return patience.Until(ctx, func() ([]byte, error) {
 		in, err := open()
@@ -297,9 +299,9 @@ func (env *Env) RegionOf(ctx context.Context, operand string) (string, error) {
 	return child.RegionOn(ctx, target.Below(env.Root))
 }
 
-// Clusters returns the names of the clusters of the configuration, and whether there is one
-// that can be read.
-func (env *Env) Clusters() (names []string, there bool) {
+// Clusters returns the names of the clusters in the configuration. ok is false if the file is missing or
+// unreadable.
+func (env *Env) Clusters() (names []string, ok bool) {
 	f, _, err := conf.Load(env.Path(env.Config))
 	if err != nil || f.Missing() {
 		return nil, false

@@ -11,8 +11,8 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/daemon"
 )
 
-// Finish follows a command that has succeeded. It logs the changes in the kernel, and gives the cluster's systemd
-// unit the state of the cluster. If that fails, the command has still succeeded.
+// Finish runs after a command has succeeded. It logs what the command has changed in the kernel. It also makes the
+// cluster's systemd unit active if the cluster is online, and otherwise inactive. A failure here is only a warning.
 func (env *Env) Finish(ctx context.Context) {
 	env.logChanges()
 	if len(env.changed) > 0 {

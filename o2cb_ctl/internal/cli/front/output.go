@@ -33,8 +33,8 @@ func PrintWarnings[F fmt.Stringer](w io.Writer, findings []F) {
 	}
 }
 
-// Explain prints all that is wrong with a refused file, and returns an error that says
-// what to do. Every other error stays as it is.
+// Explain prints all errors of an invalid configuration or settings file, and returns an error that says what to
+// do. It returns any other error unchanged. permissive says that the user has already given --permissive.
 func Explain(w io.Writer, err error, permissive bool) error {
 	if e, ok := errors.AsType[*conf.InvalidError](err); ok {
 		return explain(w, err, "configuration", e.Findings, !permissive && e.Findings.ErrPermissive() == nil)
@@ -45,17 +45,17 @@ func Explain(w io.Writer, err error, permissive bool) error {
 	return err
 }
 
-// explain prints the errors of a file, which --permissive passes over or not.
-func explain[F fmt.Stringer](w io.Writer, err error, file string, findings []F, passable bool) error {
+// explain implements Explain. file is the kind of file, and permissiveHelps says that --permissive would accept it.
+func explain[F fmt.Stringer](w io.Writer, err error, file string, findings []F, permissiveHelps bool) error {
 	_ = cli.PrintFindings(w, findings)
 	fix := "fix the file"
-	if passable {
+	if permissiveHelps {
 		fix += ", or accept it this time with --permissive"
 	}
 	return cli.Reworded(fmt.Sprintf("the %s has %s, and nothing was changed: %s", file, cli.Plural(len(findings), "error"), fix), err)
 }
 
-// Comparison says how one node's configuration compares.
+// Comparison describes how the configuration of another node compares with this node's.
 func Comparison(p libo2cb.Peer) string {
 	switch p.State {
 	case libo2cb.PeerSame:
@@ -74,8 +74,8 @@ func Comparison(p libo2cb.Peer) string {
 	return text
 }
 
-// Progress is a line on a terminal that shows how long a wait has taken. On
-// anything else it is nothing.
+// Progress is a line on a terminal that shows how long a wait has taken. If the output is not a terminal, it prints
+// nothing.
 type Progress struct {
 	w    io.Writer
 	what string
@@ -91,23 +91,23 @@ func NewProgress(w io.Writer, what string) Progress {
 
 // Show redraws the line.
 func (p Progress) Show(elapsed, expected time.Duration) {
-	if elapsed > 2*expected { // a message has named the wait
+	if elapsed > 2*expected { // the estimate is useless by now, and a message has explained the wait
 		fmt.Fprintf(p.w, "\r\x1b[K%s … %.0f s", p.what, elapsed.Seconds())
 		return
 	}
 	fmt.Fprintf(p.w, "\r\x1b[K%s … %.0f s of about %.0f s", p.what, elapsed.Seconds(), expected.Seconds())
 }
 
-// showRegions redraws the line for regions that start side by side, and takes
-// it away when none of them is under way any more.
+// showRegions redraws the line for heartbeat regions that start concurrently. It clears the line when all have
+// finished.
 func (p Progress) showRegions(regions []heartbeat.Progress) {
 	var done int
-	var last heartbeat.Progress // the one that takes longest
+	var slowest heartbeat.Progress // the region with the most time left
 	for _, r := range regions {
 		switch r.Phase {
 		case heartbeat.Waiting, heartbeat.Starting:
-			if left(r) >= left(last) {
-				last = r
+			if left(r) >= left(slowest) {
+				slowest = r
 			}
 		default:
 			done++
@@ -118,13 +118,13 @@ func (p Progress) showRegions(regions []heartbeat.Progress) {
 		return
 	}
 	p.what = fmt.Sprintf("starting heartbeat: %d of %d regions run", done, len(regions))
-	p.Show(last.Elapsed, last.Expected)
+	p.Show(slowest.Elapsed, slowest.Expected)
 }
 
-// left is how long a region has to go.
+// left returns the time that the start of a region is still expected to take.
 func left(r heartbeat.Progress) time.Duration { return max(0, r.Expected-r.Elapsed) }
 
-// Clear takes the line away.
+// Clear erases the line.
 func (p Progress) Clear() {
 	fmt.Fprint(p.w, "\r\x1b[K")
 }
@@ -143,10 +143,10 @@ func (c *changes) observe(e plan.Event) error {
 	return nil
 }
 
-// shown is how many steps a line names.
+// shown is the maximum number of steps that a line of the log names.
 const shown = 4
 
-// line says who has changed what, and how.
+// line returns the line for the log: the user, the command and its first steps.
 func (c changes) line(who, command string) string {
 	steps := make([]string, 0, shown+1)
 	for _, s := range c[:min(len(c), shown)] {
@@ -158,8 +158,8 @@ func (c changes) line(who, command string) string {
 	return cli.Visible(logtext.Changed.With(who, strconv.Quote(command), strings.Join(steps, "; ")))
 }
 
-// logChanges writes to the log of this machine what a command that succeeded has changed in its kernel.
-// Nothing depends on it: a machine without a log works as well.
+// logChanges writes to the system log what the command has changed in the kernel. It tries the journal, and then
+// syslog. It ignores errors, because a machine without a log must work too.
 func (env *Env) logChanges() {
 	if len(env.changed) == 0 || env.Root != "/" {
 		return

@@ -49,7 +49,8 @@ func Parse(args []string, letters string, long map[string]bool) (options []Optio
 	return options, operands, nil
 }
 
-// shortOptions parses a group of short options, such as "Ci" of -Ci.
+// shortOptions parses a group of short options, such as "Ci" of -Ci. args are the words after it. It returns those
+// that it has not consumed as an option's value.
 func shortOptions(bundle string, args []string, letters string) ([]Option, []string, error) {
 	var options []Option
 	for i := range len(bundle) {
@@ -73,7 +74,8 @@ func shortOptions(bundle string, args []string, letters string) ([]Option, []str
 	return options, args, nil
 }
 
-// longOption reads a long option, which may be abbreviated.
+// longOption parses a long option without its dashes. The name may be abbreviated. Like shortOptions, it returns
+// the remaining args.
 func longOption(text string, args []string, long map[string]bool) ([]Option, []string, error) {
 	prefix, value, hasValue := strings.Cut(text, "=")
 	name, err := expand(prefix, long)
