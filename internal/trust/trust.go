@@ -138,7 +138,8 @@ func (w walk) follow(path string) *Violation {
 		if err != nil {
 			break
 		}
-		if links++; filepath.IsAbs(target) {
+		links++
+		if filepath.IsAbs(target) {
 			dir = "/"
 		}
 		// Continue with the link's target. The "." makes the next round read dirInfo again, in case dir has

@@ -98,7 +98,8 @@ func read(root, name string, dirs []string, generated bool) Unit {
 			}
 		}
 	}
-	if u.parse(u.Path); u.exists() || generated {
+	u.parse(u.Path)
+	if u.exists() || generated {
 		for _, name := range slices.Sorted(maps.Keys(dropIns)) {
 			u.parse(dropIns[name])
 		}

@@ -90,7 +90,8 @@ func (b *Boot) update(d, r *disk) {
 		b.redirect(d, r)
 	case slices.ContainsFunc(d.Backing, isFormerImage):
 		// The image is the same, but the definition lists a backing file that has left its chain.
-		if d.element.Remove("backingStore"); !b.Tainted {
+		d.element.Remove("backingStore")
+		if !b.Tainted {
 			recorded, _ := guestlock.ParseElement([]byte(r.XML)) // without it, libvirt reads the chain from the images
 			d.element.Children = append(d.element.Children, recorded.All("backingStore")...)
 		}

@@ -56,25 +56,34 @@ func (b *Boot) Check(running bool) *Refusal {
 		b.doubt = &Refusal{Cause: "the record of its disks cannot be used: " + b.damage.Error()}
 	} else if host := b.olderHost(); host != "" {
 		b.doubt = &Refusal{Cause: "an older o2cb on " + host + " has run it last, and has not recorded its disks"}
-	} else if b.checkImages(running); b.doubt == nil {
+	} else {
+		b.checkImages(running)
+	}
+	if b.doubt == nil {
 		return nil
 	}
 	refusal := *b.doubt
-	// As a hint, list the images that the guest has last used and that the definition does not name.
-	var lacks []string
-	for _, d := range slices.Concat(b.disks, b.added) {
-		r := cmp.Or(b.pairs[d], d)
-		isMissing := !sameImage(d, r) || r.State == plugged && d == r // d == r for a disk of b.added
-		isFixedDisk := r.inUse() && !r.Removable
-		isInDoubt := cmp.Or(refusal.Disk, d.Target) == d.Target // a refusal without a Disk is about all disks
-		if isMissing && isFixedDisk && isInDoubt {
-			lacks = append(lacks, r.Image)
-		}
-	}
+	lacks := b.lackedImages(refusal.Disk)
 	if refusal.hint == "" && len(lacks) > 0 {
 		refusal.hint = "it lacks " + strings.Join(lacks, " and ") + ", which the guest was last known to use"
 	}
 	return &refusal
+}
+
+// lackedImages returns the images that the guest has last used, and that the definition does not name. It considers the
+// disk with a target, or all disks if target is empty.
+func (b *Boot) lackedImages(target string) []string {
+	var lacks []string
+	for _, d := range slices.Concat(b.disks, b.added) {
+		r := cmp.Or(b.pairs[d], d)
+		isMissing := !sameImage(d, r) || (r.State == plugged && d == r) // d == r for a disk of b.added
+		isFixedDisk := r.inUse() && !r.Removable
+		isInDoubt := cmp.Or(target, d.Target) == d.Target
+		if isMissing && isFixedDisk && isInDoubt {
+			lacks = append(lacks, r.Image)
+		}
+	}
+	return lacks
 }
 
 // checkImages checks each image that the guest would write, and sets b.doubt if one is unsafe.
@@ -106,21 +115,13 @@ func (b *Boot) checkImages(running bool) {
 		}
 	}
 	for _, r := range b.added {
-		if b.checkImage(r.Target, r); !r.Removable {
+		b.checkImage(r.Target, r)
+		if !r.Removable {
 			images[r.Image] = r.Target
 		}
 	}
 	if running {
-		for _, r := range b.Disks {
-			_, err := os.Stat(r.Image)
-			hasVanished := images[r.Image] != "" && errors.Is(err, fs.ErrNotExist)
-			if _, shared, _ := b.host.VolumeOf(r.Image); shared && r.inUse() && hasVanished {
-				b.doubt = &Refusal{Cause: r.Image + " was deleted or renamed while the guest runs",
-					rescue: "do not stop the guest, which still has the data; type on its host: " +
-						fmt.Sprintf("virsh blockcopy %s %s %s --wait --pivot --transient-job",
-							shellword.Quote(b.domain.Name), shellword.Quote(r.Target), shellword.Quote(r.Image+".saved"))}
-			}
-		}
+		b.checkVanishedImages(images)
 		return
 	}
 	// The remaining checks could fail merely because a backup or a block job is in progress.
@@ -135,6 +136,21 @@ func (b *Boot) checkImages(running bool) {
 		for overlay, image := range b.overlays(images) {
 			b.doubt = &Refusal{Cause: overlay + " is an overlay of " + image + ", and can have newer data", Disk: images[image],
 				hint: overlay + " with driver type qcow2 to keep that data, otherwise " + image}
+		}
+	}
+}
+
+// checkVanishedImages looks for an image of the running guest that is gone from its volume. Only QEMU still has the data
+// of a deleted image, so the guest must not stop. images maps each image that the guest writes to its target.
+func (b *Boot) checkVanishedImages(images map[string]string) {
+	for _, r := range b.Disks {
+		_, err := os.Stat(r.Image)
+		hasVanished := images[r.Image] != "" && errors.Is(err, fs.ErrNotExist)
+		if _, shared, _ := b.host.VolumeOf(r.Image); shared && r.inUse() && hasVanished {
+			b.doubt = &Refusal{Cause: r.Image + " was deleted or renamed while the guest runs",
+				rescue: "do not stop the guest, which still has the data; type on its host: " +
+					fmt.Sprintf("virsh blockcopy %s %s %s --wait --pivot --transient-job",
+						shellword.Quote(b.domain.Name), shellword.Quote(r.Target), shellword.Quote(r.Image+".saved"))}
 		}
 	}
 }
@@ -164,11 +180,19 @@ func (b *Boot) checkImage(target string, r *disk) {
 	info, err := os.Stat(r.Image)
 	if err != nil {
 		b.refuse(target, "%s last used %s, which is missing", target, r.Image)
-	} else if name, _ := strings.CutPrefix(r.Image, "/dev/disk/by-"); info.Mode()&os.ModeDevice != 0 &&
-		!slices.Contains([]string{"id", "uuid", "partuuid"}, filepath.Dir(name)) {
+		return
+	}
+	name, _ := strings.CutPrefix(r.Image, "/dev/disk/by-")
+	isDevice := info.Mode()&os.ModeDevice != 0
+	hasStableName := slices.Contains([]string{"id", "uuid", "partuuid"}, filepath.Dir(name))
+	if isDevice && !hasStableName {
 		b.refuse(target, "%s last used %s, and that name can mean another device now; a name in /dev/disk/by-id cannot",
 			target, r.Image)
-	} else if _, shared, _ := b.host.VolumeOf(r.Image); !shared && info.Mode().IsRegular() && b.Host != b.host.Name() {
+		return
+	}
+	_, shared, _ := b.host.VolumeOf(r.Image)
+	isLocalFile := !shared && info.Mode().IsRegular()
+	if isLocalFile && b.Host != b.host.Name() {
 		b.refuse(target, "%s last used %s on %s, and that file is not on an OCFS2 volume", target, r.Image, b.Host)
 	}
 }

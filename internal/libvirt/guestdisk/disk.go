@@ -139,7 +139,8 @@ const maxFormer = 200
 // r, the backing files of d, and the image of r, without duplicates and without d's own image.
 func (d *disk) succeed(r *disk) {
 	former := slices.Clone(d.Backing)
-	if slices.Reverse(former); r != nil {
+	slices.Reverse(former) // oldest first
+	if r != nil {
 		former = slices.Concat(r.Former, former, []string{r.Image})
 	}
 	for _, image := range former {

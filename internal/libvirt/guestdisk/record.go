@@ -283,9 +283,10 @@ func (g *guest) follow(at Moment) {
 		if at == Ended && r != nil && sameImage(d, r) { // libvirt omits the chain that it has read from the images
 			d.Backing = r.Backing
 		}
+		d.succeed(r)
 		// A disk that was in use keeps its state. One that appears while the guest runs was plugged in, unless it
 		// is a detached disk of the definition that has returned.
-		if d.succeed(r); r != nil && r.inUse() {
+		if r != nil && r.inUse() {
 			d.State = r.State
 		} else if !booted && (r == nil || r.State != detached) {
 			d.State = plugged

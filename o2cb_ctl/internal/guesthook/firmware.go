@@ -29,53 +29,62 @@ import (
 // cases restoreFirmware first makes a backup of any content that would otherwise be lost. The caller has locked the
 // guest.
 func (k *keeper) restoreFirmware(m mode) error {
-	d, here := k.Set.Domain, k.host.Name()
-	for _, file := range d.Firmware {
-		// saved is the current copy on the volumes, or nil. author is the host that has written it.
-		saved, author, err := k.host.SavedFirmware(d, file)
-		if err != nil && m == starting {
+	here := k.host.Name()
+	for _, file := range k.Set.Domain.Firmware {
+		if err := k.restoreFirmwareFile(file, here, m); err != nil {
 			return err
 		}
-		path := k.host.path(file)
-		local, err := os.ReadFile(path)
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	}
+	return nil
+}
+
+// restoreFirmwareFile is restoreFirmware for one file. here is the name of this host.
+func (k *keeper) restoreFirmwareFile(file, here string, m mode) error {
+	d := k.Set.Domain
+	// saved is the current copy on the volumes, or nil. author is the host that has written it.
+	saved, author, err := k.host.SavedFirmware(d, file)
+	if err != nil && m == starting {
+		return err
+	}
+	path := k.host.path(file)
+	local, err := os.ReadFile(path)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	shared, _ := k.host.Locate([]guestlock.Image{{File: file}}) // an error leads only to a needless copy
+	// The host's file is up to date if it is on OCFS2 itself, or if the guest starts and no other host has made
+	// the last copy.
+	startsWithOwnState := m == starting && (author == here || saved == nil)
+	localIsCurrent := len(local) > 0 && (len(shared) > 0 || startsWithOwnState)
+	ownCopy := k.Set.volumes()[0].Path(d.UUID, guestlock.FirmwareCopy(here, file))
+	supersedesCopy := localIsCurrent && !bytes.Equal(local, saved)
+	// Back up the copy if the keeper may soon replace it with other content. That also applies to a migration
+	// from a host with an older hook: such a hook restores nothing, so the guest may arrive with a blank TPM.
+	if supersedesCopy || (m == incoming && !k.lastIsRecorded()) {
+		if err := k.keep(ownCopy, saved, "the copy of "+file); err != nil {
 			return err
 		}
-		shared, _ := k.host.Locate([]guestlock.Image{{File: file}}) // an error leads only to a needless copy
-		// The host's file is up to date if it is on OCFS2 itself, or if the guest starts and no other host has made
-		// the last copy.
-		startsWithOwnState := m == starting && (author == here || saved == nil)
-		localIsCurrent := len(local) > 0 && (len(shared) > 0 || startsWithOwnState)
-		ownCopy := k.Set.volumes()[0].Path(d.UUID, guestlock.FirmwareCopy(here, file))
-		supersedesCopy := localIsCurrent && !bytes.Equal(local, saved)
-		// Back up the copy if the keeper may soon replace it with other content. That also applies to a migration
-		// from a host with an older hook: such a hook restores nothing, so the guest may arrive with a blank TPM.
-		if supersedesCopy || m == incoming && !k.lastIsRecorded() {
-			if err := k.keep(ownCopy, saved, "the copy of "+file); err != nil {
-				return err
-			}
-		}
-		if localIsCurrent || bytes.Equal(local, saved) {
-			continue
-		}
-		// The host's file is about to be replaced. Back it up, unless this host's copy on the volume has the same
-		// content.
-		if old, _ := guestlock.ReadOwned(ownCopy); !bytes.Equal(old, local) {
-			if err := k.keep(ownCopy, local, file); err != nil {
-				return err
-			}
-		}
-		if m == incoming {
-			continue // QEMU brings the state
-		}
-		dir := filepath.Dir(path)
-		if err := errors.Join(os.MkdirAll(dir, 0o711), commit(path, saved)); err != nil {
+	}
+	if localIsCurrent || bytes.Equal(local, saved) {
+		return nil
+	}
+	// The host's file is about to be replaced. Back it up, unless this host's copy on the volume has the same
+	// content.
+	if old, _ := guestlock.ReadOwned(ownCopy); !bytes.Equal(old, local) {
+		if err := k.keep(ownCopy, local, file); err != nil {
 			return err
 		}
-		if info, err := os.Stat(dir); err == nil { // libvirt changes the owner only with dynamic_ownership
-			owner := info.Sys().(*syscall.Stat_t)
-			_ = os.Lchown(path, int(owner.Uid), int(owner.Gid))
-		}
+	}
+	if m == incoming {
+		return nil // QEMU brings the state
+	}
+	dir := filepath.Dir(path)
+	if err := errors.Join(os.MkdirAll(dir, 0o711), commit(path, saved)); err != nil {
+		return err
+	}
+	if info, err := os.Stat(dir); err == nil { // libvirt changes the owner only with dynamic_ownership
+		owner := info.Sys().(*syscall.Stat_t)
+		_ = os.Lchown(path, int(owner.Uid), int(owner.Gid))
 	}
 	return nil
 }

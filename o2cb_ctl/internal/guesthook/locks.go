@@ -106,12 +106,14 @@ func (s *lockSet) update(m mode) (changed bool, err error) {
 		}
 		// A start ends at the first failure. A guest that already runs gets as many of its locks as possible.
 		if failed := s.take(l, m); failed != nil {
-			if err = errors.Join(err, failed); m != adopting {
+			err = errors.Join(err, failed)
+			if m != adopting {
 				break
 			}
 			continue
 		}
-		s.Locks, changed = append(s.Locks, l), true
+		s.Locks = append(s.Locks, l)
+		changed = true
 	}
 	if err != nil {
 		return changed, err
@@ -135,10 +137,10 @@ func (s *lockSet) stillNeeds(l *lock) bool {
 	attached := func(l *lock) bool {
 		return slices.ContainsFunc(s.Domain.Writable, func(i guestlock.Image) bool { return s.host.Path(i) == l.Path })
 	}
-	// The guest file and the host file are needed while any image on their volume is.
 	if l.Kind == imageFile || l.Kind == backingFile {
 		return attached(l)
 	}
+	// The guest file and the host file are needed while any image on their volume is.
 	return slices.ContainsFunc(s.Locks, func(other *lock) bool {
 		return other.Volume.Dir == l.Volume.Dir && attached(other)
 	})

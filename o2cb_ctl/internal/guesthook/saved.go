@@ -86,10 +86,11 @@ func (k *keeper) restoredFile() (path string, saved time.Time) {
 	}
 	_ = procfs.New("/").Programs(context.Background(), func(p procfs.Program) {
 		stat, _ := procfs.ReadStat(p.Dir)
-		if !slices.ContainsFunc(k.Daemons, func(daemon guestlock.Process) bool {
+		isDaemonOrHelper := slices.ContainsFunc(k.Daemons, func(daemon guestlock.Process) bool {
 			return daemon.PID == p.PID ||
-				daemon.PID == stat.Parent && strings.HasPrefix(procfs.Command(p.Dir), "libvirt_iohelp")
-		}) {
+				(daemon.PID == stat.Parent && strings.HasPrefix(procfs.Command(p.Dir), "libvirt_iohelp"))
+		})
+		if !isDaemonOrHelper {
 			return
 		}
 		p.Descriptors(func(d procfs.Descriptor) {
