@@ -127,7 +127,7 @@ func (m *Machine) readVolume(ctx context.Context, d *Disk, disk string, device *
 		}
 		return
 	}
-	nodes := m.beating(device, v)
+	nodes, _ := m.beating(device, v) // if the blocks cannot be read, the slot map still shows a mount
 	switch {
 	// Owner names a RAID or a similar device whose signature is on the disk too. Only without one is the volume that
 	// of the disk itself.
@@ -198,17 +198,20 @@ func (m *Machine) unfinished(ctx context.Context, disk string, device *volume.De
 // watched is the time between two readings of the heartbeat blocks. It is more than two heartbeat intervals.
 const watched = 4500 * time.Millisecond
 
-// beating returns the numbers of the nodes that write heartbeats to a volume now. It returns nil if the blocks cannot
-// be read. It does not wait if all generations are 0, which means that no node has a heartbeat running.
-func (m *Machine) beating(device *volume.Device, v *volume.Volume) []int {
+// beating returns the numbers of the nodes that write heartbeats to a volume now. It does not wait if all generations
+// are 0, which means that no node has a heartbeat running.
+func (m *Machine) beating(device *volume.Device, v *volume.Volume) ([]int, error) {
 	before, err := volume.ReadSlots(device, v.Area)
-	if err != nil || !slices.ContainsFunc(before, func(s volume.Slot) bool { return s.Generation != 0 }) {
-		return nil
+	if err != nil {
+		return nil, err
+	}
+	if !slices.ContainsFunc(before, func(s volume.Slot) bool { return s.Generation != 0 }) {
+		return nil, nil
 	}
 	m.sleep(watched)
 	after, err := volume.ReadSlots(device, v.Area)
 	if err != nil {
-		return nil
+		return nil, err
 	}
-	return volume.Beating(before, after)
+	return volume.Beating(before, after), nil
 }
