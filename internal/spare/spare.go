@@ -2,8 +2,15 @@
 
 // Package spare lets a daemon write its files while /run has no bytes or no inodes left.
 //
-// The daemon creates spare files in advance. If a write finds no room, it overwrites a spare file and renames it. A
-// spare file is never deleted, because the program that fills /run would take its room. It returns to its pool instead.
+// A spare file is a file that the daemon creates in advance, to reserve an inode and some bytes. Its life cycle is:
+//
+//  1. [Pool.Fill] creates it in a directory, the pool, and marks it with a mode bit.
+//  2. A write that finds no room for a new file takes it from the pool, overwrites it, and renames it to the target.
+//     It keeps the mark.
+//  3. When the target is replaced or removed, the mark shows that it is a spare file, and it returns to the pool.
+//
+// It is not deleted in step 3, because the program that fills /run would take its room. Only [Pool.MakeRoom] and
+// [JSON.Release] give up spare files on purpose.
 package spare
 
 import (
@@ -52,7 +59,9 @@ func (p Pool) Write(path string, text []byte, mode fs.FileMode) error {
 	return p.replace(path, text, mode, false)
 }
 
-// replace implements Write. With pad, a spare file keeps its size: see overwrite.
+// replace implements Write. pad matters only if a spare file is used. With pad, spaces are appended to a shorter text,
+// so that the file keeps its size and none of its reserved pages is freed. Only [JSON] sets it, because JSON allows
+// spaces after the text.
 func (p Pool) replace(path string, text []byte, mode fs.FileMode, pad bool) error {
 	temp := path + ".new"
 	if err := p.prepare(temp, text, mode, pad); err != nil {
@@ -143,7 +152,8 @@ func (p Pool) put(path string) error {
 	if stat.Nlink > 1 { // Create was interrupted, and the file is in use under its other name
 		return syscall.EMLINK
 	}
-	// The name begins with the time, which gives files its order.
+	// The name is TIME.INODE. os.ReadDir sorts by name, so the time makes the method files list the least recently used
+	// file first. The inode number makes the name unique.
 	return os.Rename(path, filepath.Join(string(p), fmt.Sprintf("%d.%d", time.Now().UnixNano(), stat.Ino)))
 }
 

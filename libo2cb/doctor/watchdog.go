@@ -19,6 +19,9 @@ import (
 // it loses both its disks and the network. The others can then fence it after
 // that timeout, instead of waiting for the dead time. A node is covered while
 // the others can rely on its promise. Promise.FenceAfter is then above 0.
+//
+// A gap is a time in which a running node is not covered. A short gap is normal.
+// The service sets Promise.Problem only when a gap has lasted for 15 seconds.
 
 // watchdog checks watchdog fencing. It says nothing while the setting is off.
 func (e *examination) watchdog(context.Context) []Result {
@@ -77,8 +80,8 @@ func (e *examination) watchdog(context.Context) []Result {
 	return append(results, e.erasedByUpgrade(settings.WatchdogFencing, "that switches watchdog fencing off")...)
 }
 
-// watchdogProblems returns the nodes that watchdog fencing does not cover. They are warnings, because the kernel's
-// timeout still applies. A promise that is missing without a problem is a normal gap.
+// watchdogProblems returns a result for each node that is not covered and has a problem. A gap without a problem is
+// still short, and is not reported. The results are only warnings, because the kernel's timeout still applies.
 func watchdogProblems(f fence.Report) (results []Result) {
 	w := cmp.Or(f.Watchdog, &fence.Watchdog{})
 	add := func(node string, p *fence.WatchdogProblem) {
@@ -112,13 +115,15 @@ func promiseOf(f fence.Report, node string) fence.Promise {
 	return fence.Promise{}
 }
 
-// withoutDevice says what a failover from a node depends on if no fence device switches it off. While this node
-// has a problem of its own, the service reports none for the other nodes.
+// withoutDevice describes a failover from a node that no fence device switches off. The result completes a sentence
+// that begins with "a failover".
 func withoutDevice(f fence.Report, node string) string {
 	p, w := promiseOf(f, node), f.Watchdog
+	// A node without a promise may only be in a short gap, so it counts as long as no problem is reported. This node's
+	// own problem (w.Problem) must be tested too: while there is one, the service reports none for the other nodes.
 	hasNoProblem := w != nil && p.Problem == nil && w.Problem == nil
-	isCovered := w != nil && (p.FenceAfter > 0 || hasNoProblem)
-	if f.Running && isCovered {
+	expectsPromise := w != nil && (p.FenceAfter > 0 || hasNoProblem)
+	if f.Running && expectsPromise {
 		return "relies on watchdog fencing"
 	}
 	return "takes the dead time"

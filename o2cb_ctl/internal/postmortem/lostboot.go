@@ -13,7 +13,17 @@ import (
 
 // This file finds lost boots, which have left no line in the log. A node that ends within half a minute of its start
 // has not saved its log yet. The last end in the log is then the shutdown before that boot, and would be mistaken for
-// the answer.
+// the answer. For example:
+//
+//	10:00:00  boot A shuts down cleanly, and journald closes its file   (in the log)
+//	10:01:00  boot B starts, and journald opens the file                (lost)
+//	10:01:20  boot B ends in a panic                                    (lost)
+//	10:02:00  boot C starts, and journald finds the file still open     (in the log)
+//
+// Either of two signs reveals boot B. Boot C finds the file open although boot A has closed it. Or the log of another
+// node shows that it connected to this one between A and C, and then declared it dead.
+//
+// A verdict on a lost boot has the time of A's shutdown in Verdict.lostAfter. In all other verdicts that field is "".
 
 // noteUncleanJournal records that journald has found its file still open at the start of the boot.
 func (b *boot) noteUncleanJournal(l logline.Line) {
@@ -83,8 +93,13 @@ func (v *Verdict) connectionOfLostBoot(logs []NodeLog, number string) (connected
 }
 
 // locateLostBoot uses the logs of the other nodes to find a lost boot after a clean shutdown, or to date a known one.
-// It may replace *v. It returns false if v is about a lost boot that the other nodes have not seen. Their messages
-// are then about the shutdown before it, and must not be used.
+// If it finds one, it replaces *v with the verdict on that boot. number is the number of v's node.
+//
+// The result says whether the caller may use the messages of the other nodes as evidence for v:
+//
+//   - true if v is not about a lost boot. v is then unchanged.
+//   - true if another node was connected to the lost boot. v then gets the time of that connection.
+//   - false if no other node has seen the lost boot. Their messages are then about the shutdown before it.
 func (v *Verdict) locateLostBoot(logs []NodeLog, number string) bool {
 	connected, died := v.connectionOfLostBoot(logs, number)
 	// A connection alone could be that of the next boot, if the clocks differ.
@@ -92,7 +107,7 @@ func (v *Verdict) locateLostBoot(logs []NodeLog, number string) bool {
 		*v = lostBootAfter(v)
 	}
 	if v.lostAfter == "" {
-		return true
+		return true // not a lost boot
 	}
 	if connected.IsZero() {
 		return false

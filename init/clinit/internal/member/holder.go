@@ -13,6 +13,10 @@ import (
 	"github.com/o2cb-go/o2cb/libo2dlm"
 )
 
+// This file finds out which node holds the lease of a group. There are two sources. The owner record says who acquired
+// the lease last, but it stays if that owner dies. A probe is a request for the lease's lock, and shows whether the
+// lease is held now. The poller caches the result of a probe, because a probe can block.
+//
 // A request for a lock that is new to this node sleeps for 12 seconds if another node has died and is not yet
 // recovered (docs/kernel-faults.md, fault 13). The group of that lock cannot start here meanwhile.
 //
@@ -33,7 +37,9 @@ type probe struct {
 	outdated      bool           // the probe must be repeated, for example after a notification
 }
 
-// expireProbes marks as outdated the probes that are too old, and those of groups that are not fresh.
+// expireProbes marks as outdated the probes that are too old, and those of groups that are not fresh. A group is fresh
+// from the time that the poller has read it until a notification, or another reason, requires a new reading.
+// The probes of groups that are no longer listed are deleted.
 func (pl *poller) expireProbes(groups map[string]GroupPlan) {
 	for name, p := range pl.probed {
 		if _, listed := groups[name]; !listed {
@@ -65,11 +71,14 @@ func (pl *poller) findHolder(name string) (node string, token libo2dlm.Token, un
 		}
 		return node, o.Token, false
 	case errors.Is(err, libo2dlm.ErrNoOwner):
+		// The lease has no owner. If the last owner died without resigning, Owner returns its record together with this
+		// error, so node and o.Token are those of the dead owner. They count only if that owner ran on this node.
 		if node == pl.Node {
 			return node, o.Token, false
 		}
 		return "", 0, false
 	}
+	// Any other error leaves the holder unknown.
 	return "", 0, true
 }
 
@@ -94,7 +103,9 @@ func (pl *poller) stillHolds(name string, p probe) bool {
 	}
 	// A probe is due, but could block for 12 seconds while the holder is suspect. Keep the old result.
 	if (same || errors.Is(err, libo2dlm.ErrOwnerUnknown)) && pl.suspects.has(p.node) {
-		pl.dirty.add(name) // the probe follows when the suspicion has ended
+		// The next poll reads a dirty group even without a notification. So the probe follows when the suspicion
+		// has ended.
+		pl.dirty.add(name)
 		return true
 	}
 	return false

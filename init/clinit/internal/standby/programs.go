@@ -42,7 +42,8 @@ func neededProgram(l cltab.Line) (program, fix string) {
 	return l.Program(), "install what the line " + l.Group + ":" + l.Tag + " needs"
 }
 
-// installed reports whether the shell finds a program, or has a command of that name.
+// installed reports whether the shell finds a program, or has a command of that name. It also returns true if the end
+// of ctx has interrupted the shell. The answer is then unknown, and must not cause a warning that the program is missing.
 func installed(ctx context.Context, program string) bool {
 	if _, err := exec.LookPath(program); err == nil || filepath.IsAbs(program) {
 		return err == nil
@@ -52,13 +53,18 @@ func installed(ctx context.Context, program string) bool {
 	return exec.CommandContext(ctx, "/bin/sh", "-c", find, program).Run() == nil || ctx.Err() != nil
 }
 
-// Relevant removes the findings about units that the node never starts, and about files that a mount may still bring.
+// Relevant returns the findings that matter on a node. A line is unused there if it is off, or if the node must not run
+// its group. Relevant removes these findings, and reuses the slice:
+//
+//   - Something is missing (CodeMissing), but the line is unused, or the file may appear when the group mounts its
+//     file systems.
+//   - A systemd unit cannot run (CodeUnit), but the line is unused.
 func Relevant(node string, table *cltab.Table, findings conf.Findings) conf.Findings {
 	return slices.DeleteFunc(findings, func(f conf.Finding) bool {
 		return slices.ContainsFunc(table.Lines, func(l cltab.Line) bool {
 			switch unused := l.Mode == cltab.Off || !table.Policy(l.Group).Allows(node); {
 			case l.Pos.Line != f.Line:
-				return false
+				return false // the finding is about another line
 			case f.Code == cltab.CodeMissing:
 				return unused || mayBeMountedLater(table, l.Group, f.Missing)
 			default:
@@ -76,8 +82,10 @@ func mayBeMountedLater(table *cltab.Table, group, path string) bool {
 }
 
 // mountsFileSystem reports whether a group mounts a file system, or follows a group that does. A standby lacks those files.
-// With early, only mounts count that precede the group's tests.
-func mountsFileSystem(table *cltab.Table, group string, early bool) bool {
+//
+// With beforeTests, only the mounts count that precede the group's tests. These are the group's own mount lines with the
+// level "test", and all mount lines of the groups that it follows.
+func mountsFileSystem(table *cltab.Table, group string, beforeTests bool) bool {
 	// Collect the group and all groups on which it depends, directly or not, by the settings "with" and "after".
 	groups := []string{group}
 	for i := 0; i < len(groups); i++ {
@@ -88,7 +96,7 @@ func mountsFileSystem(table *cltab.Table, group string, early bool) bool {
 		}
 	}
 	return slices.ContainsFunc(table.Lines, func(l cltab.Line) bool {
-		if early && l.Group == group && !l.Levels.Has("test") {
+		if beforeTests && l.Group == group && !l.Levels.Has("test") {
 			return false
 		}
 		return slices.Contains(groups, l.Group) && isMountLine(l)

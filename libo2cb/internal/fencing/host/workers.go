@@ -7,11 +7,16 @@ import (
 	"slices"
 )
 
-// Workers are goroutines, one for each job. They are cancelled and never waited for, because their disks may hang.
+// Workers is a set of goroutines, one for each job. A job is the value that identifies what a goroutine watches, such
+// as a disk's ID, a mount, a heartbeat region or another node. The map has the function that cancels each goroutine.
+//
+// The goroutines are cancelled and never waited for, because their disks may hang.
 type Workers[Job comparable] map[Job]context.CancelFunc
 
-// Match starts a goroutine for each of the jobs that has none, and cancels the goroutines of all other jobs.
-// It returns the cancelled jobs. Calls must not overlap.
+// Match makes the set match jobs. It runs work in a new goroutine for each job that is not in the set, and cancels the
+// goroutines of the jobs that are no longer listed. It returns the cancelled jobs. Calls must not overlap.
+//
+// A job stays in the set if its work returns early, so that work is not restarted.
 func (w Workers[Job]) Match(ctx context.Context, jobs []Job, work func(context.Context, Job)) (cancelled []Job) {
 	for job, cancel := range w {
 		if !slices.Contains(jobs, job) {

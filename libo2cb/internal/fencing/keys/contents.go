@@ -46,9 +46,12 @@ func checkSuitable(m host.Machine, disk host.Disk, clusterName, skip string) err
 	return nil
 }
 
-// belongsTo reports whether a volume can be one of an O2CB cluster. An empty name on either side matches any.
+// belongsTo reports whether a volume can belong to the O2CB cluster with that name. An empty name on either side
+// matches any.
 func belongsTo(v *volume.Volume, clusterName string) bool {
 	nameMatches := v.ClusterName == "" || clusterName == "" || v.ClusterName == clusterName
+	// Owner is empty unless something else claims the device, such as LVM. The volume is then only a leftover, or one
+	// copy below DRBD or a RAID.
 	return v.Stack == stack.Label && v.Owner == "" && nameMatches
 }
 
@@ -75,6 +78,7 @@ func usersOn(ctx context.Context, m host.Machine, disk host.Disk, watchTime time
 
 // usersOfVolume is [usersOn] for one volume. Its result can have duplicates.
 func usersOfVolume(ctx context.Context, m host.Machine, v host.Volume, watchTime time.Duration) ([]int, error) {
+	// Slots can also look up the slot of one node. -1 names no node, because only the list of all nodes is needed.
 	slotMap, _, _, slotsErr := v.Slots(-1)
 
 	pauses := []time.Duration{0} // one before each reading of the heartbeats
@@ -88,6 +92,7 @@ func usersOfVolume(ctx context.Context, m host.Machine, v host.Volume, watchTime
 		if err := cmp.Or(slotsErr, sleepErr, readErr); err != nil {
 			return nil, err
 		}
+		// The first argument names the node whose own heartbeats Observe counts. No count is needed here, so it is -1.
 		region.Observe(-1, blocks, m.Now(), m.Now())
 	}
 
@@ -96,6 +101,9 @@ func usersOfVolume(ctx context.Context, m host.Machine, v host.Volume, watchTime
 		if b.Generation == 0 {
 			continue // the heartbeat has ended
 		}
+		// Without a watch, an old heartbeat cannot be told from a running one, so each counts. With a watch, a heartbeat
+		// counts if its block has changed between the two readings (Seen), or has a recent time (Fresh).
+		//
 		// A recent time in an unchanged block can mean a heartbeat that is only late. That test compares wall clocks, which
 		// is safe here because it can only add a user.
 		if watchTime == 0 || b.Seen || beat.Fresh(b.Slot, m.Wall()) {

@@ -21,6 +21,9 @@ import (
 // This file is the automatic fence. It polls a node, switches it off when it looks dead, and then declares it dead.
 // A node that looks dead is called a suspect, and suspect.go has the conditions.
 //
+// The purpose is a faster failover. Without a fence, the kernels wait for the whole dead time before they recover a
+// silent node. A node that is switched off can no longer write, so it is safe to recover it at once.
+//
 // The code here guards against two mistakes: switching off a node that has come back, and declaring a node dead that
 // the fence device has not really switched off.
 
@@ -221,6 +224,8 @@ func (s *Service) declare(ctx context.Context, p *peer, seen observation) error 
 		blocks:  seen.blocks,
 		note:    volume.Fence{By: c.Local().Number, Time: s.Wall().Unix(), Cause: volume.Silence},
 	}
+	// watchReturn marks the device as unusable if the node continues its old heartbeat, which proves that it was never
+	// off. It must start before the check below, because that check returns early in just the case that suggests this.
 	go s.watchReturn(ctx, p, off)
 	if s.answeredAfter(p, seen.at) {
 		// The node may still run, because the device may have switched another machine off. If it is off by now,
@@ -229,8 +234,10 @@ func (s *Service) declare(ctx context.Context, p *peer, seen observation) error 
 	}
 
 	// Another node may have begun the fence on the disks that it shares with the suspect. This node then writes the
-	// same record to the remaining ones, so that all disks show one fence. A fence by watchdog is not copied,
-	// because its record would say that the machine boots by itself.
+	// same record to the remaining ones, so that all disks show one fence.
+	//
+	// The record of a fence by watchdog is not copied. It says that the machine was reset and boots by itself, but the
+	// machine is now off. With that record, no node would switch it on again (see restartableFence).
 	s.Look(func(v *watch.View) {
 		block, found := v.LastFence(p.number)
 		if found && block.Seen && block.Fence.Cause != volume.Watchdog {

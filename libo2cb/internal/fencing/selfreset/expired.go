@@ -17,8 +17,12 @@ import (
 // This file resets a lone node whose disk hangs. The kernel does not reset the only live node for a hung heartbeat. If another
 // node starts meanwhile and replays its journal, the hung writes overwrite the result when the disk answers again.
 //
-// So the starting node sends a notice over the network, which names the heartbeat block that has expired. That block may be
-// a snapshot's copy of a healthy heartbeat. Therefore the receiver resets only if this very heartbeat has hung.
+// So the starting node sends a notice: a network message with a list of 64-bit values (notice.go). There are two kinds:
+//
+//   - A notice of a fence has the plain generation of a heartbeat. The node that runs this heartbeat resets itself
+//     unconditionally.
+//   - A notice of expiry, which this file implements, has a digest of the heartbeat block that has expired. That block
+//     may be a snapshot's copy of a healthy heartbeat. Therefore the receiver resets only if this very heartbeat has hung.
 
 // NotifyExpired tells a node that this one starts without it, because its heartbeat in a region has expired.
 // With repeat, the notice is sent for a second, which also gives the node time to reset.
@@ -32,8 +36,8 @@ func NotifyExpired(ctx context.Context, m host.Machine, c *cluster.Cluster, regi
 	}
 }
 
-// expiryValue names one write of a heartbeat in a notice. It must hide the generation, because a notice with the plain
-// generation resets the node unconditionally.
+// expiryValue returns the value by which a notice of expiry names one write of a heartbeat. It must hide the generation,
+// or the receiver would take the message for a notice of a fence, and reset unconditionally.
 //
 // Versions up to 0.2.0 ignore the value. Later ones compute it too, so the formula never changes.
 func expiryValue(region string, generation, sequence uint64) uint64 {
@@ -42,17 +46,23 @@ func expiryValue(region string, generation, sequence uint64) uint64 {
 }
 
 // unreadSeconds allows for a failing disk that has still stored heartbeats after the service's last successful reading.
-// The sender may have read one that is up to this many seconds newer. A heartbeat's sequence number is its time in seconds.
+// The sender may then name a newer heartbeat than this node has read. A heartbeat's sequence number is its time in seconds.
+//
+// For example, this node last read its own block with the sequence number 1000. The disk also stored 1002 and 1004, and
+// then hung. The sender reads 1004, and its notice has the digest for 1004. A digest cannot be decoded, so this node
+// computes the digests for the 30 numbers from 1000 to 1029, and accepts any of them.
 const unreadSeconds = 30
 
-// hungHeartbeats finds the regions in which this node's heartbeat has hung for the dead time. It returns their devices,
-// by each value with which a notice may name the last write there.
+// hungHeartbeats finds the regions in which this node's heartbeat has hung for the dead time. Its result maps each
+// value that a notice of expiry may have for such a region to the region's device. A notice of expiry with one of these
+// values resets this node.
 func (s *Service) hungHeartbeats() map[uint64]string {
 	devices := map[uint64]string{}
 	now := s.Now()
 	s.Look(func(v *watch.View) {
 		for id, r := range v.Running {
-			// Without this check, a node that mounts a snapshot would reset the healthy nodes that use the original.
+			// A snapshot has a copy of this node's block, which never changes. A node that mounts the snapshot sees that copy
+			// expire, and sends a notice. isHung keeps that notice from resetting a healthy node that uses the original.
 			own := r.Blocks[v.Me]
 			isHung := own.Beating() && now.Sub(own.Changed) >= v.Cluster.Timing.DeadTime()
 			if isHung {
@@ -61,7 +71,8 @@ func (s *Service) hungHeartbeats() map[uint64]string {
 				}
 				continue
 			}
-			// A global heartbeat survives the loss of a region, so it counts only if all regions hang.
+			// This region has not hung. A global heartbeat survives the loss of a region, so it counts as hung only if all
+			// regions hang. Therefore discard the values of the hung regions found so far, and skip the remaining regions.
 			if v.Cluster.Mode() == cluster.GlobalHeartbeat {
 				clear(devices)
 				return

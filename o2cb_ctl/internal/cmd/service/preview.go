@@ -12,7 +12,17 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cmd/cluster"
 )
 
+// The boolean argument of Manager, DryRun, cluster.Plan and front.Explain is "permissive". If it is true, some errors in
+// the configuration are accepted, as with the flag --permissive, and Explain does not suggest that flag.
+
 // previewStart is --dry-run for the actions that start something: start, enable, reload, load and online.
+// It previews these steps:
+//
+//	load    load the stack
+//	online  load the stack, and bring the cluster online; fails if no cluster is selected
+//	start   like online, but nothing if the service is disabled, and only the load if no cluster is selected
+//	enable  enable the service in the settings file, then start
+//	reload  apply the files to the running cluster; fails if none runs
 func (s *service) previewStart(action string) error {
 	// With --always, start does the same as online.
 	if action == "start" && s.always {
@@ -46,11 +56,20 @@ func (s *service) previewStart(action string) error {
 	if err != nil {
 		return err
 	}
-	return cluster.PrintPreviewed(s.ctx, s.Env, preview, false)
+	return cluster.PrintPreviewed(s.ctx, s.Env, preview, false) // false: as text, not JSON
 }
 
 // previewStop is --dry-run for the actions that stop something: stop, restart, force-reload, disable, unload,
 // offline and force-offline. It makes the same checks as the action.
+//
+// It previews these steps:
+//
+//	offline                take the cluster offline; fails if it is in use
+//	force-offline          evict the cluster's users, and take it offline
+//	stop, unload           like offline, then unload the stack
+//	disable                disable the service in the settings file, then stop
+//	restart, force-reload  check that the cluster could start again, then take it offline and online;
+//	                       if it is not running, only the stop is previewed
 func (s *service) previewStop(action string) error {
 	have, err := s.Manager(true).Registered()
 	if err != nil {
