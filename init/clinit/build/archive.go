@@ -31,15 +31,23 @@ const ArchiveFolder = "/var/lib/clinit/replaced"
 // maxArchives is the number of archives that are kept.
 const maxArchives = 20
 
+// settingsFile returns the path of the machine's settings file, relative to root.
+func settingsFile(root string) (string, error) {
+	path, err := settings.Path(root)
+	if err != nil {
+		return "", err
+	}
+	return filepath.Rel(root, path)
+}
+
 // configFiles returns the paths of the machine's configuration files, relative to root. They include the
 // definitions of the guests in its current table and in nextTable.
 func configFiles(root, nextTable string) ([]string, error) {
-	path, err := settings.Path(root)
+	settingsName, err := settingsFile(root)
 	if err != nil {
 		return nil, err
 	}
-	rel, err := filepath.Rel(root, path)
-	names := []string{ClusterFile[1:], TableFile[1:], rel}
+	names := []string{ClusterFile[1:], TableFile[1:], settingsName}
 	for _, name := range nfsNames(root) {
 		names = append(names, nfsPath(name)[1:])
 	}
@@ -153,23 +161,47 @@ func Undo(ctx context.Context, root string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	// Restore each file in the way that its kind needs. Never write a path that is not a configuration file.
-	for name, f := range texts {
-		if node, isFence := strings.CutPrefix("/"+name, fencefile.Dir+"/"); isFence {
-			err = errors.Join(err, fencefile.Write(root, node, []byte(f.text)))
-			continue
-		}
-		if (cltab.Guest{File: "/" + name}).Copied() {
-			err = errors.Join(err, restoreDefinition(ctx, root, "/"+name, f.text))
-			continue
-		}
-		if _, isNFS := nfsName("/" + name); !isNFS && !slices.Contains(names, name) {
-			err = errors.Join(err, fmt.Errorf("%s: %s is not a configuration file", last, name))
-			continue
-		}
-		err = errors.Join(err, replace(ctx, root, "/"+name, f.text, f.access))
+	return last, restore(ctx, root, last, texts, names)
+}
+
+// restore writes the files of an archive. current has the names of the machine's configuration files.
+func restore(ctx context.Context, root, archive string, texts map[string]archivedFile, current []string) error {
+	settingsName, err := settingsFile(root)
+	if err != nil {
+		return err
 	}
-	return last, err
+	// The settings come before the fence files. The table comes last, because its groups need the other files.
+	rank := map[string]int{settingsName: -1, TableFile[1:]: 1}
+	names := slices.Sorted(maps.Keys(texts))
+	slices.SortStableFunc(names, func(a, b string) int { return rank[a] - rank[b] })
+
+	var errs []error
+	settingsFailed := false
+	for _, name := range names {
+		file := texts[name]
+		path := "/" + name
+		node, isFence := strings.CutPrefix(path, fencefile.Dir+"/")
+		_, isNFS := nfsName(path)
+		var err error
+		switch {
+		case isFence && settingsFailed:
+			// With the current O2CB_FENCE_AFTER, a restored file could switch a node off.
+			err = fmt.Errorf("%s was not restored, because the settings were not", path)
+		case isFence:
+			err = fencefile.Write(root, node, []byte(file.text))
+		case cltab.Guest{File: path}.Copied():
+			err = restoreDefinition(ctx, root, path, file.text)
+		case isNFS || slices.Contains(current, name):
+			err = replace(ctx, root, path, file.text, file.access)
+		default:
+			err = fmt.Errorf("%s: %s is not a configuration file", archive, name)
+		}
+		if err != nil && name == settingsName {
+			settingsFailed = true
+		}
+		errs = append(errs, err)
+	}
+	return errors.Join(errs...)
 }
 
 // Added returns the configuration files that exist on the machine but not in an archive. Undo does
