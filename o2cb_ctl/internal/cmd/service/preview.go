@@ -69,13 +69,17 @@ func (s *service) previewStart(action string) error {
 //	stop, unload           like offline, then unload the stack
 //	disable                disable the service in the settings file, then stop
 //	restart, force-reload  check that the cluster could start again, then take it offline and online;
-//	                       if it is not running, only the stop is previewed
+//	                       if no cluster is running, like start
 func (s *service) previewStop(action string) error {
 	have, err := s.Manager(true).Registered()
 	if err != nil {
 		return err
 	}
-	restarts := (action == "restart" || action == "force-reload") && s.appliesTo(have)
+	isRestart := action == "restart" || action == "force-reload"
+	if isRestart && have == nil && (s.settings.Enabled || s.always) {
+		return s.previewStart("start")
+	}
+	restarts := isRestart && s.appliesTo(have)
 	if restarts {
 		if err := s.checkRestart(have.Name); err != nil {
 			err = fmt.Errorf("cluster %s stays online, because it could not be started again: %w", have.Name, err)
@@ -104,7 +108,7 @@ func (s *service) previewStop(action string) error {
 			steps = done.Text()
 		}
 	default:
-		// stop, disable and unload also unload the stack. So does a restart if the cluster is not running.
+		// stop, disable and unload also unload the stack. So does a restart that starts nothing.
 		done, err := force.PreviewUnload(s.ctx, s.Env)
 		if err != nil {
 			return err
