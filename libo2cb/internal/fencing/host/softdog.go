@@ -21,7 +21,7 @@ import (
 
 // This file implements [Watchdog] with the kernel module softdog. In watchdog fencing, a node promises to reset itself by
 // a deadline, and the other nodes recover it after that time. softdog keeps that promise if the service hangs.
-// So this file refuses a softdog that would not reset the machine, and one that cannot be stopped when the promise ends.
+// So this file refuses a softdog that is known not to reset the machine, and one that cannot be stopped when the promise ends.
 
 // WatchdogError says why softdog cannot be used, and what to do about it.
 type WatchdogError struct{ Found, Fix string }
@@ -70,7 +70,8 @@ func (l *linux) OpenWatchdog(ctx context.Context) (Watchdog, error) {
 
 // checkSoftdogOptions fails if the module was loaded with options that do not suit watchdog fencing.
 func (l *linux) checkSoftdogOptions(folder string) error {
-	// Only the kernel's log shows all options. If the module was loaded several times, the last line counts.
+	// softdog does not show its options in /sys/module, but logs them when it is loaded. If it was loaded several times,
+	// the last line counts. If the log no longer has that line, soft_noboot goes unnoticed.
 	options := ""
 	for _, line := range klog.Read(filepath.Join(l.root, "dev/kmsg")) {
 		if strings.HasPrefix(line.Text, "softdog: initialized.") {
@@ -97,7 +98,7 @@ func (l *linux) checkSoftdogOptions(folder string) error {
 
 // findSoftdog returns softdog's folder in sysfs, or "". It opens no device, because that would start the watchdog.
 func (l *linux) findSoftdog() string {
-	// A hardware watchdog has a parent device, so it is not below "virtual".
+	// softdog has no parent device, so it is below "virtual". Most hardware watchdogs have one.
 	folders, _ := filepath.Glob(filepath.Join(l.root, "sys/devices/virtual/watchdog/watchdog*"))
 	_, moduleErr := os.Stat(filepath.Join(l.root, "sys/module/softdog"))
 	onlyCandidate := moduleErr == nil && len(folders) == 1

@@ -102,8 +102,8 @@ func (v *diskVolume) EditBlock(node int, edit func([]byte) bool) error {
 	if node >= area.Blocks {
 		return fmt.Errorf("%s has no heartbeat block for node %d", v.path, node)
 	}
-	// One page of the page cache holds the blocks of eight nodes. Without O_DIRECT, the write would also put old heartbeats
-	// of seven other nodes back on the disk.
+	// One page of the page cache can hold the blocks of several nodes: eight with sectors of 512 bytes and pages of 4 KiB.
+	// Without O_DIRECT, the write could also put old heartbeats of the other nodes back on the disk.
 	f, err := os.OpenFile(v.path, os.O_RDWR|unix.O_DIRECT|unix.O_DSYNC, 0)
 	if err != nil {
 		return err

@@ -15,23 +15,26 @@ import (
 // This file keeps the nodes of a large cluster from aborting each other's starts. It only saves time: no rule that
 // protects data depends on it.
 //
-// The start of a region is complete after three rounds in which no node joins or leaves. The kernel gives up after nine
-// rounds (o2hb_do_disk_heartbeat in fs/ocfs2/cluster/heartbeat.c). So nodes that boot a few seconds apart abort each
-// other's starts, but nodes that join in the same round count as one change.
+// The start of a region is complete after three rounds in which no node joins or leaves. They need not be consecutive. The
+// kernel gives up after nine rounds (o2hb_region_dev_store in fs/ocfs2/cluster/heartbeat.c). For a global region that starts
+// while no other one exists, the numbers are five and fifteen. So nodes that boot a few seconds apart abort each other's
+// starts, but nodes that join in the same round count as one change.
 //
 // A large cluster therefore starts its heartbeats in windows. A window opens when one node writes its first heartbeat,
 // and the waiting nodes follow at once. If no node has started for calmTime, a node starts by itself, and so opens the
 // next window. The nodes learn all that from the disk, so their clocks need not agree.
 
 const (
-	// smallCluster is the most nodes that cannot abort each other. A start always loses two rounds, and can spare four more.
+	// smallCluster is the largest number of nodes that cannot abort each other. Of its nine rounds, a start needs three,
+	// and loses up to two by itself: the first one if its block was never written, and the one in which this node joins.
+	// That leaves four spare rounds, one for each other node.
 	smallCluster = 5
-	// fewMissing is how many other nodes may be missing at a start without a window. They can use up the spare rounds
-	// of the last window's nodes, together with this one.
+	// fewMissing is how many other nodes may be missing at a start without a window. If they and this node each join in
+	// another round, they use no more than the four spare rounds of a node that is still starting.
 	fewMissing = 3
 
-	// calmTime is the time between two windows, and the longest wait for one. It covers four rounds, of which a window
-	// can spoil two.
+	// calmTime is the time between two windows, and the longest wait for one. It covers four rounds. The nodes of one
+	// window can join in two of them, which leaves two rounds without a change.
 	calmTime = 4 * liveness.Interval
 	// windowLength is for how long a node may follow the start that has opened a window.
 	windowLength = time.Second

@@ -16,8 +16,9 @@ import (
 
 // This file refuses a heartbeat if a live node has another threshold, which is the number of heartbeats that a node may miss.
 //
-// The two nodes could never connect, so neither could mount or join a lock domain. The node with the lower value would
-// also take over the other's locks during a short pause.
+// The two nodes could never connect, because the handshake of o2net compares their timeouts (o2net_check_handshake in
+// fs/ocfs2/cluster/tcp.c). So neither could mount or join a lock domain. The node with the lower value would also declare
+// the other one dead before that one resets itself.
 
 // checkThresholds fails if a live node has another threshold. It also logs that, because no user reads the error in a boot.
 func (w *PeerWatch) checkThresholds() error {
@@ -76,7 +77,7 @@ func compareThreshold(c *cluster.Cluster, block volume.Slot) error {
 	ours := c.Timing.DeadThreshold
 	theirs := int(block.DeadTime / liveness.Interval)
 	if theirs == 0 {
-		// The block does not name a threshold. The kernel accepts that too.
+		// The block does not name a threshold. The kernel skips its own comparison for such a block too.
 		return nil
 	}
 	// The block has the dead time in milliseconds, in 32 bits. A huge threshold overflows there, so the comparison

@@ -23,14 +23,15 @@ const (
 	// readLimit is how long AwaitFenced waits for the first reading of a region. A global heartbeat can
 	// have a disk that never answers.
 	readLimit = 5 * time.Second
-	// reviveTime is how long the kernel takes to see that a silent node is alive.
+	// reviveTime is how long the kernel can take to count a silent node as alive again. It has to read two new heartbeats.
 	reviveTime = minBeats * liveness.Interval
 	// quietTime is how long AwaitFenced waits without a message. A healthy node never delays it for that long.
 	quietTime = reviveTime + 2*liveness.Interval
 )
 
-// Unconnected returns the other nodes whose o2net connection is missing, or receives no data. The kernel does not replay
-// the journal of a connected node.
+// Unconnected returns the other nodes whose o2net connection is missing, or receives no data. The kernel counts the
+// remaining nodes as alive, because it closes the connection to a node that it declares dead (o2net_hb_node_down_cb in
+// fs/ocfs2/cluster/tcp.c).
 func Unconnected(m host.Machine, c *cluster.Cluster) (nodes []int) {
 	links, _ := m.Links(c) // after an error all nodes count as unconnected, and their heartbeats decide
 	for _, node := range host.Numbers(c) {
@@ -173,12 +174,13 @@ func (d *diskWait) isSilent(node int, absentAt time.Time) bool {
 		if !recoverable {
 			return false
 		}
-		// A healthy node can miss one heartbeat of this node, but not two.
+		// This node can write one heartbeat without seeing a new one of a healthy node. After two, that node is late.
 		if !s.seenWriting || s.missed > 1 {
 			return true
 		}
-		// The node writes to another volume, so it keeps its key. If it has a journal here, the mount has to wait until
-		// the node's kernel has reset it for the stalled heartbeat.
+		// The node writes to another volume, so it keeps its key. If it has a journal here, the mount waits for the dead
+		// time. By then the node's kernel has reset it for the stalled heartbeat, unless it was the only live node: see
+		// "What is not protected" in docs/fencing.md.
 		return s.stalled && slices.Contains(d.tracker.slotMap, node)
 	})
 }

@@ -100,16 +100,18 @@ func (t *silenceTracker) isExpired(v *watch.View, k key, links map[int]time.Dura
 		}
 	}
 
-	// In the next two cases the silence is older than the watch. A wait for the whole limit would leave the key on the disk
-	// long after the kernel's recovery.
+	// In the next two cases the node fell silent before this tracker began to watch it. A wait for the whole limit would
+	// leave the key on the disk long after the kernel's recovery.
 	//
-	// The connection's idle time shows the length of a silence. The kernel closes the connection when it declares the node dead.
+	// In the first case, the connection shows how long the silence has lasted. Either it has been idle for the limit, or
+	// it is gone. The kernel closes the connection when it declares the node dead.
 	limit := beatLimit(v)
 	linkIsDead := links != nil && (!connected || idle >= time.Duration(limit)*liveness.Interval)
 	if t.wasConnected[node] && linkIsDead {
 		return s.missed >= minBeats
 	}
-	// The start of a global heartbeat has waited for the node's dead time, but did not know this disk.
+	// In the second case, the start of a global heartbeat has already waited for the node's dead time. It has not removed
+	// the key, because it did not know this disk.
 	if v.Cluster.Mode() == cluster.GlobalHeartbeat && s.expiredRegions == len(s.regions) {
 		return s.missed >= minBeats
 	}

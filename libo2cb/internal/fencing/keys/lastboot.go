@@ -78,9 +78,9 @@ func (f lastBootFence) watchdogEnabled() bool { return f.latestStart != 0 }
 
 // isPending reports whether a write of the fence may still reach a heartbeat block of this node on the disk.
 //
-// Before this boot's first key, the disk's keys show whether a fence can have begun. That key replaces the old one, and so
-// hides the answer. But a logical volume can be activated later. So if a fence is possible, a file lists the volumes that
-// were found safe, and later calls check the others.
+// The disk's keys show whether a fence can have begun, but only until this boot registers its key, which replaces the old
+// one. A logical volume can be activated after that, and needs the check too. So if a fence is possible, the first call
+// writes a file that lists the volumes that it has found safe. Later calls check the volumes that the file does not list.
 func (f lastBootFence) isPending(uptime time.Duration) (bool, error) {
 	file := recordOf(f.Machine, f.disk)
 	var safe []string

@@ -29,8 +29,8 @@ func (g *guard) needsRenewal(s situation, f facts, removedEarlierBoot bool) bool
 	if _, inUse := useOf(g.Machine, g.disk); inUse {
 		return false
 	}
-	// That removal is what triggers the fault. A test write could miss it, because it tries only one path, and shows
-	// nothing before the disk is reserved.
+	// Removing the key of an earlier boot triggers fault 20 in docs/kernel-faults.md. A test write could miss that fault,
+	// because it tries only one path, and shows nothing before the disk is reserved.
 	if removedEarlierBoot {
 		return true
 	}

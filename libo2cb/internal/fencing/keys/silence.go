@@ -17,14 +17,15 @@ import (
 // node loses its key on a disk. A silence that is measured too short lets the kernel replay the journal of a node that
 // can still write. One that is measured too long takes the key of a healthy node.
 //
-// Like the kernel, the measurement counts this node's own heartbeats, and not seconds. So a disk that stalls for all
-// nodes, or a pause of this node, fences no other node.
+// The measurement counts this node's own heartbeats, and not seconds. So a disk that stalls for all nodes, or a pause of this
+// node, fences no other node. The kernel's count is similar, but it also includes a round in which its read succeeds and its
+// write fails (o2hb_do_disk_heartbeat in fs/ocfs2/cluster/heartbeat.c). This measurement falls behind by those rounds.
 
-// minBeats is how many heartbeats of this node it takes to see one of every working node. Two heartbeats of one
-// node can fall between two of another.
+// minBeats is how many heartbeats this node must write until each working node has certainly written one. Two are not
+// enough, because two heartbeats of this node can fall between two of another node.
 const minBeats = 3
 
-// bootTime is less than any machine takes from its death to its next key.
+// bootTime is a lower limit for the time from a machine's death until its next boot registers a key.
 const bootTime = 5 * time.Second
 
 // silenceTracker follows the nodes that have keys on one disk. It is not safe for concurrent use.
@@ -102,8 +103,8 @@ type fenceNote struct {
 
 func (n fenceNote) exists() bool { return !n.seenAt.IsZero() }
 
-// beatsSince counts this node's heartbeats since a time. It takes the region with the most, because the kernel
-// declares the other node dead there first.
+// beatsSince counts this node's heartbeats since a time. It takes the region with the most. The kernel gives up the other
+// node's heartbeat in that region first, so it cannot declare the node dead any earlier.
 func (s silence) beatsSince(t time.Time) (most int) {
 	for _, r := range s.regions {
 		most = max(most, r.BeatsSince(t))
@@ -185,7 +186,8 @@ func (t *silenceTracker) lastHeartbeats(v *watch.View, node int) (here, anywhere
 		if b.Beating() && slices.Contains(t.volumes, id.Device) {
 			t.lastWrite[blockID{node, id.Device}] = b.Changed
 		}
-		// The unmount of one volume must not delay the fence for another one. An unread block proves no such end.
+		// The last write of a heartbeat that has ended is forgotten. Otherwise the unmount of one volume would delay the fence
+		// for another one. A block that has not been read has the generation 0 too, so the block must also be valid.
 		ended := b.Valid && b.Generation == 0
 		if ended {
 			delete(t.lastWrite, blockID{node, id.Device})

@@ -87,13 +87,15 @@ type Exclusion struct {
 func (e Exclusion) Apply(ctx context.Context, m host.Machine, c *cluster.Cluster) error {
 	choose := func(keys []key) []key {
 		return filterKeys(keys, func(k key) bool {
-			// The node may have booted again, and its new key must stay. A node cannot give away the key of another one.
+			// Only the keys that came with the promise are removed, because the node may have booted again and its new key
+			// must stay. A key that names another node stays too, even if the message has listed it.
 			promised := k.node() == e.Node && slices.Contains(e.Keys, uint64(k))
 			return promised && e.Valid()
 		})
 	}
 	used := guardedStorage(m, c)
-	// All nodes take the disks in one order. So if two nodes exclude each other, the first disk decides.
+	// Two nodes may try to remove each other's keys at the same time. If both begin with the same disk, the one that loses
+	// its key there stops. So the disks are sorted by their IDs.
 	for _, id := range slices.Sorted(slices.Values(e.Disks)) {
 		disk, found := used.disk(id)
 		if !found {

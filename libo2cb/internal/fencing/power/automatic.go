@@ -225,7 +225,7 @@ func (s *Service) declare(ctx context.Context, p *peer, seen observation) error 
 		note:    volume.Fence{By: c.Local().Number, Time: s.Wall().Unix(), Cause: volume.Silence},
 	}
 	// watchReturn marks the device as unusable if the node continues its old heartbeat, which proves that it was never
-	// off. It must start before the check below, because that check returns early in just the case that suggests this.
+	// off. Such a node may also answer pings, and the check below then returns early. So watchReturn has to start first.
 	go s.watchReturn(ctx, p, off)
 	if s.answeredAfter(p, seen.at) {
 		// The node may still run, because the device may have switched another machine off. If it is off by now,

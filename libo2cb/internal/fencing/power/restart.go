@@ -30,8 +30,9 @@ type restartAttempts struct {
 	lastLogged  string // identifies the last failure in the log
 }
 
-// RestUntil returns when a node that is off may boot: the dead time after its fence or its last heartbeat. A write of the
-// fence that is still in flight would otherwise end the new boot's heartbeat. known is false if no region has a block of the node.
+// RestUntil returns when a node that is off may boot. That is one dead time after its fence or its last heartbeat. A write of
+// the fence that is still in flight would otherwise end the new boot's heartbeat. known is false if no region has a block of
+// the node.
 func RestUntil(v *watch.View, node int) (until time.Time, known bool) {
 	for _, b := range v.Blocks(node) {
 		known = true

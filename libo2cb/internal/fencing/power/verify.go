@@ -68,7 +68,8 @@ func (c *Command) awaitSilence(ctx context.Context, w *watch.Watcher, offAt time
 			case v.Answered[node].After(offAt.Add(watch.ReplyTime)):
 				err = fmt.Errorf("%w: %s answers pings at %s", ErrRunning, c.node.Name, c.node.Address)
 			case now.Sub(began) >= length && silentOnDisks(v, node, offAt, now, length):
-				// The first condition gives the pings their time if the node has no heartbeat on these disks.
+				// If the node has no heartbeat on these disks, silentOnDisks need not wait. The first condition then
+				// still gives the node time to answer a ping.
 				off = &proof{
 					Machine: c.Machine,
 					node:    node,

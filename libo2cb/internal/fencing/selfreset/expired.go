@@ -14,8 +14,10 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
-// This file resets a lone node whose disk hangs. The kernel does not reset the only live node for a hung heartbeat. If another
-// node starts meanwhile and replays its journal, the hung writes overwrite the result when the disk answers again.
+// This file resets a lone node whose disk hangs. A node is lone if its kernel knows no other live node. The kernel postpones
+// its reset while the heartbeats of all live nodes hang, so it never resets a lone node for a hang (o2hb_nego_timeout in
+// fs/ocfs2/cluster/heartbeat.c). If another node starts meanwhile and replays the lone node's journal, the hung writes
+// overwrite the result when the disk answers again.
 //
 // So the starting node sends a notice: a network message with a list of 64-bit values (notice.go). There are two kinds:
 //
@@ -50,7 +52,7 @@ func expiryValue(region string, generation, sequence uint64) uint64 {
 //
 // For example, this node last read its own block with the sequence number 1000. The disk also stored 1002 and 1004, and
 // then hung. The sender reads 1004, and its notice has the digest for 1004. A digest cannot be decoded, so this node
-// computes the digests for the 30 numbers from 1000 to 1029, and accepts any of them.
+// computes the digests for the 30 numbers from 1000 to 1029, and accepts any of them. It ignores a notice for a later one.
 const unreadSeconds = 30
 
 // hungHeartbeats finds the regions in which this node's heartbeat has hung for the dead time. Its result maps each
@@ -71,8 +73,8 @@ func (s *Service) hungHeartbeats() map[uint64]string {
 				}
 				continue
 			}
-			// This region has not hung. A global heartbeat survives the loss of a region, so it counts as hung only if all
-			// regions hang. Therefore discard the values of the hung regions found so far, and skip the remaining regions.
+			// This region has not hung. With a global heartbeat, one working region shows the other nodes that this one is
+			// alive. Therefore discard the values of the hung regions found so far, and skip the remaining regions.
 			if v.Cluster.Mode() == cluster.GlobalHeartbeat {
 				clear(devices)
 				return

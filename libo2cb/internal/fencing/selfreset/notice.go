@@ -30,8 +30,8 @@ import (
 //	the generation XOR key   it runs that heartbeat on the disk of that reservation key (NotifyRevoked)
 //	a digest of the block    that heartbeat has hung for the dead time (NotifyExpired)
 //
-// Only a machine that can read the disk knows a generation, and each boot has new ones. So a notice cannot be forged,
-// and cannot reset the node's next boot.
+// A generation cannot be guessed, so a sender must have read the disk or an earlier notice. Each boot has new generations,
+// so a notice cannot reset the node's next boot.
 //
 // Other versions read these messages, so the layout never changes.
 

@@ -16,7 +16,7 @@ import (
 // around two faults of the kernel, which docs/kernel-faults.md describes:
 //
 //   - Fault 15: a replay can read an old copy of the journal from the page cache, and so lose committed writes.
-//   - Fault 13: a replay takes 12 seconds longer on a node that still has the superblock's lock exclusively.
+//   - Fault 13: a replay can take 12 seconds longer on a node that still has the superblock's lock exclusively.
 
 const (
 	// dropFailures is how many drops in a row must fail before a warning. One can race with another node's write.
@@ -26,8 +26,9 @@ const (
 	settledReadings = int(time.Second / slotPause)
 )
 
-// dropJournals keeps the other nodes' journals out of the page cache until ctx ends. One drop after a node's last write is
-// enough. No replay begins before that drop, because even a fence needs three seconds of silence.
+// dropJournals keeps the other nodes' journals out of the page cache until ctx ends. A cached page is outdated only if it was
+// read before the node's last write, so one drop after that write is enough. The drops are a second apart, and even the
+// fastest fence needs three seconds of silence. So such a drop normally comes before the replay.
 func (s *Service) dropJournals(ctx context.Context, m host.Mount, me int) {
 	v := s.openMount(ctx, m) // nil only if ctx has ended, and then the loop does not run
 	failures := 0

@@ -13,7 +13,8 @@
 //   - A generation is a number that identifies one heartbeat, from its start to its end. It is 0 in the block
 //     of a heartbeat that has ended.
 //   - The threshold is how many heartbeats a node must miss before the kernel declares it dead. The dead time is the
-//     same limit as a duration. A heartbeat has expired when it has been silent for that long.
+//     same limit as a duration. A heartbeat has expired when it has been silent for that long. The kernel counts in
+//     each region separately, and declares the node dead when no region has a live heartbeat of it.
 //   - A note is the record that a fence leaves in the block of the fenced node.
 //   - A [Tally] is a saved measurement of a silence, which other processes can continue.
 package watch

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// This file summarises the heartbeats for o2cb_ctl status, which needs their history to tell a boot or a power cut from
-// a firewall. No rule of fencing uses it.
+// This file summarises the heartbeats for o2cb_ctl status. If a connection is missing or silent, their history shows whether
+// the other node is booting, has lost its power, or runs behind a firewall. No rule of fencing uses the summary.
 
 const (
 	lateBeats   = 3                // a dead node has missed this many heartbeats before its connection counts as silent

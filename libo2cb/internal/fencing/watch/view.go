@@ -30,7 +30,7 @@ const (
 const (
 	// overdueBeats is how many a node must miss before it counts as overdue.
 	overdueBeats = 5
-	// recoveryBeats is how many more than the threshold it must miss until the kernel's recovery is certain to have begun.
+	// recoveryBeats is how many more than the threshold it must miss until the kernel has certainly given up its heartbeat.
 	recoveryBeats = 2
 )
 
@@ -56,7 +56,7 @@ type Region struct {
 	// Recovered is when this node's last trouble with the disk ended.
 	Recovered time.Time
 	// NotBefore is the earliest time at which a silent node may be suspected. Other nodes can need longer to recover
-	// from the same trouble, so they get its duration once more.
+	// from the same trouble. So NotBefore is as long after Recovered as the trouble has lasted, up to maxTroubleWait.
 	NotBefore time.Time
 
 	OwnGeneration uint64    // of the last heartbeat that this node was seen to write here; 0 before the first
@@ -171,7 +171,8 @@ func isNewer(a, b liveness.Block, margin time.Duration) bool {
 // Threshold is the number of heartbeats that a node has to miss before the kernel declares it dead.
 func (v *View) Threshold() int { return v.Cluster.Timing.DeadThreshold }
 
-// recoveryHasBegun reports whether the kernel has certainly given up a heartbeat that was missed so many times.
+// recoveryHasBegun reports whether the kernel has certainly given up a heartbeat that was missed so many times. That begins
+// the node's recovery, unless the node is alive in another region.
 func (v *View) recoveryHasBegun(missed int) bool { return missed > v.Threshold()+recoveryBeats }
 
 // Overdue returns the nodes that have missed five heartbeats in a region, until the kernel's recovery is certain

@@ -201,15 +201,17 @@ func (w *Watcher) updateView(readerCtx context.Context, change func(*View)) {
 	}
 }
 
-// blockCount returns how many blocks a reading covers.
+// blockCount returns how many blocks a reading covers. The count does not shrink when a node is removed from the cluster.
+// The kernel follows such a node until its heartbeat ends or expires (o2hb_do_disk_heartbeat in
+// fs/ocfs2/cluster/heartbeat.c). If its block were no longer read, the view would show it as silent while it still writes.
 func (w *Watcher) blockCount() int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.highest + 1
 }
 
-// nextPause returns the time until the next reading. It is short while a fence may be near, so that this node is
-// ahead of its kernel.
+// nextPause returns the time until the next reading. It is short while a fence may be near, because a silent node has to
+// lose its keys before this node's kernel declares it dead.
 func (w *Watcher) nextPause() time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()

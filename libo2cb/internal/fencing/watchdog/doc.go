@@ -25,6 +25,8 @@
 //   - The other node says that it wants no promise.
 //
 // If the service hangs or is killed, softdog resets the node at its deadline. That is the kernel's software watchdog.
+// There is one exception. The kernel restarts the timer when it closes the device of a killed process. So if the service
+// first hangs and is then killed, the reset can be late by up to the timeout.
 //
 // A paused machine does not keep its promise, because its clock stands still. So a fence also removes the node's
 // reservation keys from all its disks, and watchdog fencing needs storage fencing.

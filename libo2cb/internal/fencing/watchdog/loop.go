@@ -20,7 +20,7 @@ import (
 // This file is the main loop of watchdog fencing. In each round it renews this node's promise to reset itself when it has
 // lost both its disks and the network. The time of that reset is the deadline.
 //
-// Other nodes declare this one dead soon after its deadline. So a promise leaves only after softdog, the kernel's
+// Other nodes declare this one dead soon after its deadline. So a promise is sent only after softdog, the kernel's
 // software watchdog, is set to keep it. The loop waits for no disk, no other node and no log, because a round that
 // hangs would reset a healthy node.
 
@@ -102,7 +102,7 @@ func (l *loop) round() (pause time.Duration, done bool) {
 		l.softdog.disarm()
 	} else {
 		if !l.softdog.arm(deadline, timeout, promisedNodes) {
-			// If this process hung, nothing would keep the new promises. So they do not leave.
+			// If this process hung, nothing would keep the new promises. So they are not sent.
 			maps.DeleteFunc(messages, func(_ netip.Addr, m Message) bool { return m.Timeout != 0 })
 		}
 		if !now.Before(deadline) && !l.resetRequested {
@@ -176,7 +176,7 @@ func (l *loop) updatePromises(in roundInput) map[netip.Addr]Message {
 		l.sendingRounds--
 	}
 
-	// A gap in the promises during a stall or a network split is not logged. The offer then remains.
+	// During a stall of the disks or a network split, no promise may bind although offer is not 0. That is not logged.
 	if bound {
 		l.logOn()
 	} else if offer == 0 {

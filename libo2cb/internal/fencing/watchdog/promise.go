@@ -26,7 +26,7 @@ import (
 const (
 	// grace is how long after its deadline softdog may reset a node.
 	grace = time.Second
-	// lapse is how long after a promise a heartbeat must be to end that promise.
+	// lapse is the time after a promise from which a new heartbeat of the promising node ends that promise.
 	lapse = 2 * time.Second
 )
 
@@ -162,7 +162,7 @@ func (ps *promises) receive(m Message, now time.Time) bool {
 // nextMessage returns the next message for a node. ok is false if that node must not get one.
 //
 // offer is the timeout that this node can promise, or 0. wanted says whether this node asks for a promise in return.
-// Before the message leaves, the caller must set softdog to the deadline.
+// Before it sends the message, the caller must set softdog to the deadline.
 func (ps *promises) nextMessage(node int, offer time.Duration, wanted bool, now time.Time) (m Message, ok bool) {
 	p := ps.peer(node)
 	if p.isBeingFenced() {
@@ -181,8 +181,9 @@ func (ps *promises) nextMessage(node int, offer time.Duration, wanted bool, now 
 	}
 	m = Message{Sent: Stamp{Boot: ps.boot, Time: now}, Heard: p.lastStamp, Wanted: wanted}
 
-	// A promise is renewed only while both the network and the disks work. If one of them fails, the promise ends
-	// through the other one, and this node is not reset.
+	// A promise is renewed only while both the network and the disks work. If only the disks fail, the peer confirms a
+	// message without a promise. If only the network fails, a later heartbeat reaches the disks. Either event ends the
+	// last promise (see binds), so this node is not reset.
 	agreed := offer != 0 && offer == ps.timeout && p.wantsPromise
 	networkOnTime := now.Sub(p.confirmed) < lateAnswer
 	disksOnTime := now.Sub(ps.ownBeat) < lateBeat

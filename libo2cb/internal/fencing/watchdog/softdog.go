@@ -207,7 +207,7 @@ func (d *softdog) arm(deadline time.Time, timeout time.Duration, nodes []int) bo
 	}
 
 	// The next service must know each node that relies on a promise, and the timeout. So the file is written before
-	// the first such promise leaves.
+	// the first such promise is sent.
 	hasNewNode := slices.ContainsFunc(nodes, func(node int) bool { return !slices.Contains(d.saved.Nodes, node) })
 	if !d.armed || timeout != d.saved.Timeout || hasNewNode {
 		d.save(record{Boot: d.boot, Timeout: timeout, Nodes: nodes}, deadline)
@@ -217,8 +217,9 @@ func (d *softdog) arm(deadline time.Time, timeout time.Duration, nodes []int) bo
 
 // setTimer starts the timer with the time that is left until a deadline.
 //
-// softdog counts whole seconds, and starts over with each change. It also starts over when this process is killed. With
-// the promise's whole timeout, it could therefore fire long after another node has declared this one dead.
+// softdog counts whole seconds. The kernel restarts its timer each time the timeout is set, and again when this process is
+// killed. If the timeout were that of the promise, and not the time that is left, softdog could therefore fire long after
+// another node has declared this one dead.
 func (d *softdog) setTimer(deadline time.Time) {
 	for {
 		began := d.Now()
