@@ -53,8 +53,8 @@ func runningDevice(c *cluster.Cluster, v *volume.Volume) string {
 
 // checkSameDisk fails unless the device of the running heartbeat reaches the same sectors as p.
 //
-// The kernel names a region after the UUID of its volume, and a copy of a disk has the same UUID. Without this check, the
-// copy could be mounted with the heartbeat of the original, which the other users of the copy do not see.
+// A region is named after the UUID of its volume, and a copy of a disk has the same UUID. Without this check, the copy
+// could be mounted with the heartbeat of the original, which the other users of the copy do not see.
 func checkSameDisk(p *volume.Place, running string) error {
 	if p.Device == "" {
 		return nil // an image file has no name in the kernel that could be compared

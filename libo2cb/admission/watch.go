@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // This file refuses a disk that has intruders: machines that write heartbeats to it, and that this node's kernel would
-// not recognize as live nodes. A mount here would replay their journals while they still use the volume. Package beat
-// finds the intruders. This file tells it which writers are expected, and explains the result.
+// not recognize as live nodes. A mount takes another node for dead if it can lock that node's journal
+// (ocfs2_mark_dead_nodes in fs/ocfs2/journal.c). An intruder shares no locks with this node, so a mount here would
+// replay its journal while it still uses the volume.
+//
+// Package beat finds the intruders. This file tells it which writers are expected, and explains the result.
 
 package admission
 
@@ -27,7 +30,8 @@ import (
 // heartbeats are accepted. Watch takes as long as [beat.Intruders]. It returns a [*Refusal] or the
 // error from reading the device.
 func Watch(ctx context.Context, device io.ReaderAt, v *volume.Volume, c *cluster.Cluster) error {
-	// The released signature has no root directory, so package heartbeat passes its own inside the device.
+	// The signature of Watch is public and cannot gain a parameter. So package heartbeat passes its root directory in a
+	// wrapper around the device.
 	root := "/"
 	if withRoot, is := device.(hbrecord.Device); is {
 		device = withRoot.ReaderAt

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// This file takes the node out of its lock domains before its local heartbeats stop. The other nodes would otherwise treat
-// the end of the heartbeat as a crash. They would lose the values of this node's locks, and could grant locks that this
-// node still regards as its own. A domain is idle if this node has joined it, and no process uses it.
+// This file takes the node out of its lock domains before its local heartbeats stop. The other nodes would otherwise
+// treat the end of the heartbeat as a crash. Their recovery could erase the values of this node's locks, and they could
+// grant locks that this node still regards as its own. A domain is idle if this node has joined it, and no process uses
+// it.
 
 package evict
 
@@ -18,8 +19,8 @@ import (
 
 // leaveBeforeUnmount leaves the idle lock domains while the mounted volumes keep a local heartbeat running.
 //
-// The ocfs2_hb_ctl of ocfs2-tools stops the heartbeat at the last unmount, even if the node is in a domain. The other
-// nodes would then recover this node's locks as after a crash, without their values.
+// The ocfs2_hb_ctl of ocfs2-tools stops a heartbeat with its last reference, even if the node is in a domain. After the
+// last unmount, the other nodes would recover this node's locks as after a crash, which can erase their values.
 func (e *evictor) leaveBeforeUnmount(ctx context.Context) error {
 	running, err := e.Cluster.Running()
 	if err != nil {

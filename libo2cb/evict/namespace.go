@@ -37,7 +37,7 @@ func (e *evictor) cannotUnmount(m procfs.Mount) bool {
 	if !e.proc.SameUsers(m.PID) {
 		return true // the kernel locks the mounts of another user namespace
 	}
-	// If its path does not lead to the mount, another mount hides it.
+	// If the path of the mount point leads to a different mount, that one hides the volume.
 	err = e.inNamespace(m, func(procfs.Mount) error { return nil })
 	return errors.Is(err, errMountChanged)
 }

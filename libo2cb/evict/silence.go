@@ -36,6 +36,9 @@ func (e *evictor) retryWhileNodeSilent(ctx context.Context, step func(context.Co
 		}
 
 		// A blocked join is noticed after a second, when the node that blocks it may not count as silent yet.
+		//
+		// The deadline needs a margin beyond the dead time. The kernel declares a node dead only after as many
+		// unchanged readings as the dead threshold, which takes one or two heartbeats longer than the dead time.
 		tooEarlyToTell := joinIsBlocked && time.Since(began) < noticeTime
 		deadline := began.Add(e.deadTime() + 2*noticeTime)
 		silent := e.SilentNodes()

@@ -34,7 +34,8 @@ func (e *evictor) endStarts(ctx context.Context) error {
 	}
 
 	// A helper gets SIGTERM, but never SIGKILL. If ours were killed, that of ocfs2-tools would continue without our
-	// claim on its heartbeat.
+	// claim on its heartbeat. The helper of ocfs2-tools blocks SIGTERM from the start of its heartbeat until its mount
+	// has finished, so it may still mount the volume.
 	limit := e.deadTime()
 	announce := func(helper user) { e.announce(processAction(Terminate, helper, limit)) }
 	if err := signalAll(ctx, helpers, e.findMountHelpers, unix.SIGTERM, announce); err != nil {

@@ -129,7 +129,8 @@ func (e *evictor) retryWhileBusy(ctx context.Context, m procfs.Mount, tryUnmount
 }
 
 // unmountFromParent calls umount(2). The thread must be in the directory that contains the mount point, as it is inside
-// inNamespace. The kernel then runs ocfs2_hb_ctl, which stops the volume's heartbeat.
+// inNamespace. If that was the volume's last mount in any namespace, the kernel runs ocfs2_hb_ctl. That program drops
+// the mount's reference to a local heartbeat, and stops the heartbeat if it has no other user.
 func unmountFromParent(m procfs.Mount) error {
 	// A symbolic link in place of the mount point could lead to another file system, so it is not followed.
 	if err := unix.Unmount(filepath.Base(m.Target), unix.UMOUNT_NOFOLLOW); err != nil {

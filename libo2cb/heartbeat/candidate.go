@@ -108,8 +108,9 @@ func Fits(v *volume.Volume, c *cluster.Cluster) error {
 // See OCFS2_STACK_PLUGIN_O2CB in fs/ocfs2/stackglue.c.
 const stackO2CB = "o2cb"
 
-// checkSuperblock returns an error if cluster c must not write heartbeats to a volume. The rules are those of
-// o2cb_begin_group_join in libo2cb of ocfs2-tools, and of the kernel, which answers EINVAL to some of them.
+// checkSuperblock returns an error if cluster c must not write heartbeats to a volume. The C programs check the stack,
+// the cluster name and the mode too (o2cb_begin_group_join in libo2cb of ocfs2-tools). The kernel does not read the
+// superblock when it starts a region. Of these checks, it then makes only the one for a local node.
 func checkSuperblock(r Request, v *volume.Volume, c *cluster.Cluster) error {
 	// The advice names o2cluster, because tunefs.ocfs2 needs a running cluster, and a failed start has just removed that.
 	adapt := fmt.Sprintf("if no node of any cluster uses the volume, adapt it: o2cluster --update=o2cb,%s,%s %s",

@@ -9,7 +9,8 @@ package heartbeat
 // over its locks.
 //
 // The other node may be stopping a region at the same moment. If each node relied on the region that the other one
-// stops, they would share none. So a comparison follows a rule that excludes this, and it expires.
+// stops, they would share none. To prevent that, an overlap.Rule limits which regions count as alternatives, and a
+// comparison is valid only for overlap.MaxAge.
 
 import (
 	"context"
@@ -76,7 +77,8 @@ func chooseRule(trigger stopTrigger, joined bool) overlap.Rule {
 		// the lower number may choose, after a wait of 12 seconds.
 		return overlap.LowerFirst
 	case trigger == afterUnmount && joined:
-		// The command umount does not make that wait, so only a volume that the other node has mounted counts.
+		// The command umount should not be delayed by those 12 seconds, so only a volume that the other node has
+		// mounted counts.
 		return overlap.OnlyMounted
 	}
 	// This node has no locks, or a failed start removes a region that they have not needed so far.

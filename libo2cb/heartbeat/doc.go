@@ -16,13 +16,17 @@
 //     node. Its name is the UUID of the volume.
 //   - A reference stands for one user of a region on this node, such as a mount. References are only
 //     counted. They do not record their owner.
-//   - A region is steady when the kernel has watched it long enough to know which nodes are alive.
+//   - A region is steady when the kernel has watched it long enough to find the nodes that write to it.
+//   - The generation is a random number in a node's block. Each start of a heartbeat chooses a new one,
+//     and a clean stop sets it to 0.
 //   - The dead time is how long a heartbeat may be silent before its node is regarded as dead. The
 //     cluster's dead threshold determines it.
 //   - An intruder is a machine that writes heartbeats to the disk with this node's number, with a
 //     number that the cluster lacks, or with another sector size.
-//   - A lock domain is a set of cluster locks. This package protects those that programs join through
-//     dlmfs. The kernel itself protects the domain of a mounted volume.
+//   - A lock domain is a set of cluster locks. Each mounted volume has one, and programs join others
+//     through the file system dlmfs. In local mode the kernel refuses to stop a region only for the
+//     domain that has the region's name, which is that of its volume. This package protects the other
+//     domains. In global mode the kernel protects all domains.
 //
 // # States of a region
 //

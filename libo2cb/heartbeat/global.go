@@ -3,8 +3,8 @@
 package heartbeat
 
 // This file starts and stops the regions of a global heartbeat, which belong to the cluster and serve all volumes.
-// All nodes must run the same regions, so StartAll starts all or none. StopAll does not stop the last region while a
-// program holds cluster locks, because the other nodes would then regard this node as dead and take them over.
+// All nodes must run the same regions, so StartAll starts all or none. The kernel refuses to stop the last regions
+// while this node is in any lock domain. So StopAll leaves the domains first, and fails if a program uses one.
 
 import (
 	"context"
@@ -31,9 +31,9 @@ import (
 // StartAll waits until the kernel has finished all starts, and then stops the regions that it
 // started. Errors are of type *Error and name the region.
 //
-// The kernel gives a node's first region twice as long to detect other nodes (o2hb_region_dev_store in
-// fs/ocfs2/cluster/heartbeat.c). To make the first region unambiguous, the others start only once its thread is
-// running.
+// In global mode the kernel watches a new region for five heartbeats instead of three, but only if no
+// other region exists at that moment (o2hb_region_dev_store in fs/ocfs2/cluster/heartbeat.c). So
+// StartAll creates the other regions only once the thread of the first one is running.
 func (k *Keeper) StartAll(
 	ctx context.Context, clusterName string, requests []Request, progress func([]Progress),
 ) ([]Result, error) {
@@ -109,8 +109,9 @@ func (k *Keeper) StopAll(ctx context.Context, clusterName string, regions []stri
 	return stopped, nil
 }
 
-// While the cluster is in use, the kernel pins all regions, which means that it refuses to stop them. It unpins them
-// only if more than pinCutOff regions run on all nodes. See O2HB_PIN_CUT_OFF in fs/ocfs2/cluster/heartbeat.c.
+// While this node is in a lock domain, the kernel pins all global regions, which means that it refuses to stop them. It
+// unpins them only if more than pinCutOff regions have had heartbeats of all live nodes. See O2HB_PIN_CUT_OFF and
+// o2hb_set_quorum_device in fs/ocfs2/cluster/heartbeat.c.
 const pinCutOff = 3
 
 const (

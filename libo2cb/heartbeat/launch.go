@@ -170,8 +170,9 @@ func (l *launch) run(ctx context.Context, progress func([]Progress)) (failure er
 	startCtx, cancel := context.WithCancel(ctx)
 	defer cancel()
 
-	// The kernel gives a node's first region twice as long to detect the other nodes. The other regions wait until its
-	// thread runs, so that it is clear which one is the first.
+	// The kernel watches a global region longer for other nodes if it is the only one when its start begins. If all
+	// regions were created at once, none might get that longer time. So the others wait until the thread of the first
+	// one runs.
 	var firstThreadRuns <-chan struct{}
 	if waiting := l.waiting(); len(waiting) > 0 {
 		l.begin(startCtx, waiting[0])
@@ -181,7 +182,8 @@ func (l *launch) run(ctx context.Context, progress func([]Progress)) (failure er
 	tick := time.NewTicker(progressPeriod)
 	defer tick.Stop()
 	progress(l.progress())
-	// The loop goes on after a failure. The kernel cannot be interrupted, and undo must know each region that has started.
+	// The loop goes on after a failure. It is not safe to interrupt the kernel, and undo must know each region that has
+	// started.
 	for l.pending > 0 {
 		select {
 		case o := <-l.outcomes:

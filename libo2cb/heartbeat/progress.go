@@ -10,9 +10,13 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 )
 
-// The time that the kernel takes until a region is steady. The node must see itself come alive, and
-// then three heartbeats of 2 s without a change. Measured on Linux 6.1; see o2hb_region_dev_store
-// and o2hb_do_disk_heartbeat in fs/ocfs2/cluster/heartbeat.c.
+// The usual times until a region is steady, as measured on Linux 6.1.
+//
+// The kernel reads and writes the region in rounds of 2 s. It needs three good rounds, or five for the
+// first region of a global heartbeat. A round is good if this node's block is as the kernel last saw it,
+// and no node has come alive or died. The good rounds need not be consecutive. With the first region,
+// this node and the others come alive, which takes further rounds. See o2hb_region_dev_store and
+// o2hb_do_disk_heartbeat in fs/ocfs2/cluster/heartbeat.c.
 const (
 	FirstRegionTime = 10 * time.Second // if no other region is running on this node
 	NextRegionTime  = 6 * time.Second

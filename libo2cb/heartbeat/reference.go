@@ -27,10 +27,12 @@ import (
 type Lifetime int
 
 const (
-	// Persistent references stay until they are dropped explicitly. All C programs take this kind.
+	// Persistent references stay until they are dropped explicitly. The C programs mount.ocfs2,
+	// ocfs2_hb_ctl and o2cb take this kind.
 	Persistent Lifetime = iota
 	// ProcessBound references are dropped by the kernel when the process exits for any reason. The
-	// region keeps running until the next Stop.
+	// region keeps running until the next Stop. C programs that lock a volume, such as fsck.ocfs2, take
+	// this kind.
 	ProcessBound
 )
 
@@ -54,8 +56,8 @@ const (
 // semTimeout limits one wait for a semaphore, so that the context is checked regularly.
 const semTimeout = 100 * time.Millisecond
 
-// baseWait is how long a caller waits for another process that starts or stops the same region, apart from the time
-// that this process may wait for other nodes.
+// baseWait is how long a caller waits for another process that starts or stops the same region. lockTimeout adds the
+// time that the other process may spend waiting for other nodes.
 const baseWait = 2 * time.Minute
 
 // BusyError reports that another process has been starting or stopping a region for too long.

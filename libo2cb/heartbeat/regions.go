@@ -56,6 +56,9 @@ func (k *Keeper) References(region string) (n int, ok bool, err error) {
 }
 
 // kernelState is what the kernel shows of a region. The package comment lists the transitions.
+//
+// The kernel shows the device from the moment at which it accepts it, before the region is steady. So regionRunning
+// includes most of a start. inTransition tells the two apart.
 type kernelState int
 
 const (

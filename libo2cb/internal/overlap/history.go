@@ -14,8 +14,9 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
 )
 
-// minWrites is how many changes of a block prove that both kernels have seen each other, even if the
-// heartbeat has just started. See O2HB_LIVE_THRESHOLD in fs/ocfs2/cluster/heartbeat.h.
+// minWrites is how many changes of a block show that both kernels have seen each other, even if the heartbeat has just
+// started. A kernel regards a node as alive in a region after it has read two changes of that node's block. See
+// O2HB_LIVE_THRESHOLD in fs/ocfs2/cluster/heartbeat.h.
 const minWrites = 2
 
 // state says what another node does in a region.
@@ -56,7 +57,8 @@ func (h history) next(r reading, err error) history {
 			h.writes[node] = 0
 			continue
 		}
-		// The kernel ignores a block with a wrong checksum, so a change to or from one is no sign of life.
+		// The kernel counts a block with a wrong checksum as a missed heartbeat, so a change to or from one is no sign
+		// of life.
 		if block.Valid && previous.Valid && block != previous {
 			h.writes[node]++
 		}
@@ -85,8 +87,8 @@ func (h history) state(node int) state {
 		return pending
 	}
 	if block.Generation == 0 {
-		// The heartbeat has ended. This outranks the kernel's list, which has the node until the kernel's next
-		// round. Without this, a volume that the node has just unmounted would count as shared.
+		// The heartbeat has ended. The kernel's list of live nodes still has the node until the kernel reads the block,
+		// up to two seconds later. Without this, a volume that the node has just unmounted would count as shared.
 		return silent
 	}
 	if slices.Contains(h.liveNodes, node) || h.writes[node] >= minWrites {
@@ -113,7 +115,8 @@ func (h history) isGone(node int) bool {
 		return false
 	}
 	heartbeatEnded := h.blocks[node].Generation == 0
-	// A silent node is not in the kernel's list. If that list is available, the kernel therefore regards it as dead.
+	// A silent node is not in the kernel's list of live nodes. If that list is available, the kernel therefore regards
+	// the node as dead in this region.
 	deadForKernel := h.hasLiveNodes()
 	silentForDeadTime := slices.Contains(h.expired, node)
 	return heartbeatEnded || deadForKernel || silentForDeadTime
