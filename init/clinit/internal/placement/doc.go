@@ -23,6 +23,8 @@
 //   - A cluster group runs on one node at a time. A local group runs on each node for itself.
 //   - A lease is the right to run a cluster group. The node that holds it is the group's owner, or holder. A group
 //     without an owner is free. To resign is to release a lease.
+//   - The table is the file cltab. It defines the groups, their settings, and the lines (commands) that each group
+//     runs.
 //   - The level of a group selects the lines of the table that run. The desired level of a cluster group is shared by
 //     all nodes. The target is the node to which a group was told to move.
 //   - A frozen group is one that an administrator has told clinit not to start, stop or move.

@@ -8,7 +8,8 @@ import "strings"
 // preferred node that is still missing. Otherwise the first node to boot would take the groups of all others. The
 // cluster is "formed" for this node when that wait is over.
 //
-// Placement.formedFor has the time of the join for which the wait is over, so each new join begins a new wait.
+// When the wait ends, Placement.formedFor is set to the time of the join. After a new join the two times differ, so a
+// new wait begins.
 
 // formPolls is for how many polls of the cluster a node waits for the others after it has joined.
 const formPolls = 60

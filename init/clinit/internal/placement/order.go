@@ -66,8 +66,8 @@ func (p *Placement) pendingDependency(name string, groups map[string]engine.Grou
 		if p.usable(dependency, level, state) {
 			continue
 		}
-		// A failing check stops no follower, so it must not keep one down that was only restarted or moved. Otherwise a
-		// wrong check would keep the follower down for ever.
+		// A running follower is not stopped when the check of its dependency fails. So such a failure must not block a
+		// follower that was only restarted or moved. Otherwise a wrong check would keep the follower down for ever.
 		if ranBefore && state == group.Failed && p.leftRunning(dependency) {
 			continue
 		}

@@ -35,8 +35,9 @@ func (p *Placement) observe(name string) {
 		p.Changed()
 	}
 	if view.Owned {
-		// Another node may start the group as soon as this one resigns, so a failed stop must not count as a stop. A
-		// daemon that has died on this node may also have run the group without leaving a record.
+		// Another node may start the group as soon as this one resigns. So the engine has to be strict, which means
+		// that a failed stop does not count as a stop. If the lease is inherited from a daemon that has died on this
+		// node, that daemon may have run the group without leaving a record.
 		inherited := justAcquired && view.Inherited
 		p.Engine.MakeStrict(name, inherited)
 	}

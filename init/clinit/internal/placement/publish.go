@@ -73,7 +73,8 @@ func (p *Placement) updateStatus(name string) {
 			status = statusText(here.Wanted, group.Starting)
 		}
 	}
-	// By the revision, order.go can tell whether the other nodes could already read this status.
+	// Each new status gets a new revision. publishedStatus uses it to tell whether the other nodes can already read
+	// this status.
 	if status != g.status {
 		p.lastRevision++
 		g.status = status
@@ -142,8 +143,9 @@ type acknowledgement struct {
 // notObserved is published until this node has surveyed its machine. An older daemon publishes 0.
 const notObserved = 1
 
-// observedMark reduces a desired state to a byte above notObserved that most likely differs between two states. 251
-// is a prime that leaves room for the two reserved values.
+// observedMark reduces the serial of a desired state to one byte. Two states most likely get different marks. The
+// result is always greater than notObserved, because 0 and notObserved are reserved. 251 is a prime that is small
+// enough for that.
 func observedMark(w decide.DesiredState) byte { return byte(w.Serial%251) + notObserved + 1 }
 
 // acknowledge advances the acknowledgement of a group. It reports whether the survey is still pending.

@@ -96,7 +96,8 @@ func (p *Placement) backoffLeft(g *clusterGroup) time.Duration {
 	return 0
 }
 
-// trackBackoff has the report published again when a backoff begins or ends.
+// trackBackoff makes this node publish its report again when a backoff begins or ends. A backoff is the delay before a
+// group that has failed here may start here again.
 func (p *Placement) trackBackoff(g *clusterGroup) {
 	inBackoff := p.backoffLeft(g) > 0
 	if inBackoff != g.inBackoff {

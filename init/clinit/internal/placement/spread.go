@@ -51,7 +51,8 @@ func (p *Placement) spread() map[string]string {
 		}
 	}
 
-	// Assign the free groups one by one. Each adds to the load of its node.
+	// Assign the free groups one by one. Each adds to the load of its node. A group is never assigned to its last
+	// owner. After it has resigned, that node leaves the group to the others for a while: see decide.Facts.Cooldown.
 	assignees := make(map[string]string)
 	for _, name := range free {
 		g := p.groups[name]
@@ -71,7 +72,8 @@ func (p *Placement) spread() map[string]string {
 		case !slices.Contains(ready, p.Node):
 			// This node does not compete with the standbys.
 		case isNew && load[p.Node] == load[chosen]:
-			// A new group comes alone, so any node with the fewest groups may take it at once.
+			// A new group is not one of several that became free together, so the nodes need not agree on one assignee.
+			// Any node with the fewest groups may take it at once.
 			assignees[name] = p.Node
 		default:
 			assignees[name] = chosen
