@@ -70,14 +70,7 @@ func (l *linux) OpenWatchdog(ctx context.Context) (Watchdog, error) {
 
 // checkSoftdogOptions fails if the module was loaded with options that do not suit watchdog fencing.
 func (l *linux) checkSoftdogOptions(folder string) error {
-	// softdog does not show its options in /sys/module, but logs them when it is loaded. If it was loaded several times,
-	// the last line counts. If the log no longer has that line, soft_noboot goes unnoticed.
-	options := ""
-	for _, line := range klog.Read(filepath.Join(l.root, "dev/kmsg")) {
-		if strings.HasPrefix(line.Text, "softdog: initialized.") {
-			options = line.Text
-		}
-	}
+	options := l.loggedSoftdogOptions()
 	// With nowayout, softdog would reset a healthy machine after the service has ended. Some kernels also show it in sysfs.
 	noWayOut, _ := smallfile.Read(folder + "/nowayout")
 	if noWayOut == "1" || strings.Contains(options, "nowayout=1") {
@@ -93,7 +86,35 @@ func (l *linux) checkSoftdogOptions(folder string) error {
 			Fix:   reloadSoftdog,
 		}
 	}
+	// With soft_reboot_cmd, the kernel first shuts its devices down. A hung disk can delay that beyond the promised time.
+	if strings.Contains(options, "soft_reboot_cmd=") && !strings.Contains(options, "soft_reboot_cmd=<not set>") {
+		return &WatchdogError{
+			Found: "softdog was loaded with soft_reboot_cmd, so it could reset this machine too late",
+			// loadSoftdog cannot override this option, because an empty value counts as set.
+			Fix: "remove that option from /etc/modprobe.d and from the kernel's command line, and type rmmod softdog",
+		}
+	}
 	return nil
+}
+
+// loggedSoftdogOptions returns the one or two lines that softdog has logged when it was last loaded. The module does not
+// show its options in /sys/module. If the log no longer has these lines, the result is empty, and most options go unnoticed.
+func (l *linux) loggedSoftdogOptions() string {
+	options := ""
+	for _, line := range klog.Read(filepath.Join(l.root, "dev/kmsg")) {
+		text, isSoftdog := strings.CutPrefix(line.Text, "softdog:")
+		if !isSoftdog {
+			continue
+		}
+		text = strings.TrimSpace(text)
+		switch {
+		case strings.HasPrefix(text, "initialized."):
+			options = text
+		case strings.HasPrefix(text, "soft_reboot_cmd="):
+			options += " " + text
+		}
+	}
+	return options
 }
 
 // findSoftdog returns softdog's folder in sysfs, or "". It opens no device, because that would start the watchdog.

@@ -16,12 +16,18 @@ const watchdogs = "sys/devices/virtual/watchdog/"
 // A promise needs a softdog that resets the machine, and that can be stopped.
 func TestSoftdogOptions(t *testing.T) {
 	logged := func(options string) string { return "6,1,1,-;softdog: initialized. " + options + "\n" }
+	withCommand := func(command string) string {
+		return logged("soft_noboot=0 (nowayout=0)") + "6,2,2,-;softdog:              soft_reboot_cmd=" + command + " soft_active_on_boot=0\n"
+	}
 	for name, tt := range map[string]struct{ log, nowayout, refusal string }{
 		"usable":             {log: logged("soft_noboot=0 (nowayout=0)")},
 		"no line in the log": {},
 		"nowayout in sysfs":  {nowayout: "1", refusal: "could not be stopped"},
 		"nowayout in log":    {log: logged("soft_noboot=0 (nowayout=1)"), refusal: "could not be stopped"},
 		"soft_noboot":        {log: logged("soft_noboot=1 (nowayout=0)") + "6,2,2,-;another line\n", refusal: "would not reset"},
+		"no reboot command":  {log: withCommand("<not set>")},
+		"reboot command":     {log: withCommand("recovery"), refusal: "too late"},
+		"command removed":    {log: withCommand("recovery") + withCommand("<not set>")},
 		"loaded again":       {log: logged("soft_noboot=1 (nowayout=1)") + logged("soft_noboot=0 (nowayout=0)")},
 	} {
 		t.Run(name, func(t *testing.T) {

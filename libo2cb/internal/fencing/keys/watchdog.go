@@ -95,7 +95,8 @@ func (e Exclusion) Apply(ctx context.Context, m host.Machine, c *cluster.Cluster
 	}
 	used := guardedStorage(m, c)
 	// Two nodes may try to remove each other's keys at the same time. If both begin with the same disk, the one that loses
-	// its key there stops. So the disks are sorted by their IDs.
+	// its key there stops. So the disks are sorted by their IDs. If the two nodes know the disks under IDs that sort
+	// differently, each can lose a key, and both reset.
 	for _, id := range slices.Sorted(slices.Values(e.Disks)) {
 		disk, found := used.disk(id)
 		if !found {
