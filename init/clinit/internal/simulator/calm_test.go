@@ -197,7 +197,10 @@ func (w *world) canRun(i, g int) bool {
 	}
 	rival := d.here(r)
 	// A frozen one whose processes have just failed comes back by itself.
-	here := d.placed(r).Owned && (w.wanted(r) || w.desired[r].Frozen && rival.Level != "" && rival.Level != "stop")
+	// One whose record is lost may have left something behind, which only its thaw removes.
+	active := rival.Level != "" && rival.Level != "stop"
+	recordIsLost := rival.Used && rival.Level == ""
+	here := d.placed(r).Owned && (w.wanted(r) || w.desired[r].Frozen && (active || recordIsLost))
 	return !here && !n.alive(r) && !rival.Stuck
 }
 
