@@ -120,6 +120,11 @@ func (p *Placement) decideStep(name string) bool {
 	f := p.facts(name)
 	memory, decision := decide.Decide(&f, g.Memory)
 
+	// Only the first decision to leave has the Detail of its reason, and the stop can take many decisions.
+	if decision.State == decide.Leaving && decision.Why == g.decision.Why && decision.Detail == "" {
+		decision.Detail = g.decision.Detail
+	}
+
 	changed := decision.State != g.decision.State || decision.Why != g.decision.Why
 	if changed || memory.Leaving != g.Memory.Leaving || decision.Action == decide.Migrate {
 		p.Changed()

@@ -340,6 +340,19 @@ func TestRestartWithConflict(t *testing.T) {
 	}
 }
 
+// TestLeavingNamesTheConflict: the reason of a group that leaves stays complete until the group has left.
+func TestLeavingNamesTheConflict(t *testing.T) {
+	a, _ := afterDrain(t, ":::only:g2=node0\n")
+	a.install(0, a.table+":::conflicts:g0,g2\n")
+	var story strings.Builder
+	a.story = func(line string) { fmt.Fprintln(&story, line) }
+	a.runCommand(0, 2, "start g2", setTo("run"))
+	a.pass(t, time.Minute)
+	if !strings.Contains(story.String(), "g2 is leaving: the group conflicts with group g0,") {
+		t.Errorf("node0 does not name the conflicting group:\n%s", &story)
+	}
+}
+
 func TestRestartOfGuestWithoutHook(t *testing.T) {
 	a := &admin{world: guestWorld(t, 1, 2, 1, ""), t: t}
 	host := a.host(0)
