@@ -30,6 +30,13 @@ type answer struct {
 // waits is the status of a command that says why it waits. The test then interrupts it.
 const waits = -1
 
+// stored has a script for each command that says why it waits before it sends its request. The script passes once the
+// daemon has that request. An earlier interrupt would drop the command, and a node would stay drained.
+var stored = map[string]string{
+	"drain --safe node1":   `clstat --json | jq -e '.cluster.drained | length == 1'`,
+	"undrain --back node1": `clstat --json | jq -e '.cluster and (.cluster.drained | length == 0)'`,
+}
+
 // situation is a state of the cluster. The commands are typed on node0, and node1 owns the group web.
 type situation int
 
@@ -294,6 +301,9 @@ func expectAnswer(t *testing.T, s situation, n *lab.Node, command string, want a
 	if want.status == waits {
 		p.WaitLine(want.says)
 		t.Logf("%s: clinit %s\n%s(it waits)", s, command, p.Stdout())
+		if script, ok := stored[command]; ok && s == ownerHasEnded {
+			await(t, n, script)
+		}
 		p.Kill(syscall.SIGINT)
 		p.Wait()
 		return
