@@ -28,7 +28,7 @@ func TestReleasedFields(t *testing.T) {
 		}
 		whole.lines(whole.Definitions, name+" ", nil, &now)
 	}
-	advice := "keep the field and its type; a better name goes beside it, with the same value"
+	advice := "keep the field and its type, unless users gain from the change and the changelog has the upgrade step"
 	holdReleased(t, "fields.txt", now, advice, func(line string) bool {
 		// What could be missing or null may be there always.
 		certain, optional := strings.CutSuffix(line, "?")

@@ -53,7 +53,7 @@ func holdReleased(t *testing.T, name string, now []string, advice string, holds 
 // TestReleasedVerbs looks for the verbs and flags of the last release.
 func TestReleasedVerbs(t *testing.T) {
 	root := newRoot(&front.Env{})
-	advice := "keep the verb or flag; a better name goes beside it, and the old one can be hidden"
+	advice := "keep the verb or flag, unless users gain from the change and the changelog has the upgrade step"
 	holdReleased(t, "verbs.txt", verbLines(root), advice, func(line string) bool {
 		path, flag, _ := strings.Cut(line, " -")
 		verb, rest, err := root.Find(strings.Fields(path)[1:])

@@ -11,8 +11,6 @@
 //
 // The lease of a process that dies stays with its node, because the group may still be running there. Only another
 // process on that node can take it over, unless the whole node dies.
-//
-// This package exists for clinit itself. Other programs should use the packages clinit and cltab.
 package owner
 
 import (
