@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // Package model has only tests. They search all orders of libo2dlm's calls on one lock for a hang. Each change
-// of the rules in package claim goes through them first, also beside the released rules.
+// of the rules in package claim goes through them first, also beside the rules of the last release.
 //
 // The kernel's part follows fs/ocfs2/dlmfs/userdlm.c and fs/ocfs2/dlm of Linux 6.1, and names their functions. The larger
 // searches limit the number of calls (see package seeds). The tests also remove each rule, and

@@ -7,7 +7,7 @@ type program struct {
 	node     int
 	run      int  // processes of a node with the same number share a claim file
 	isolated bool // it cannot open a claim file
-	released bool // it sets no marks
+	unmarked bool // it sets no marks, and as a candidate it removes no file
 	foreign  bool // it reads the file as a backup does: without claim, mark, gate or flock
 }
 
@@ -138,7 +138,7 @@ func (w *world) begin(i int, p process) bool {
 		case j == i, other.node != self.node, self.foreign, other.foreign:
 		case sameGroup && w.claimExcludes(w.processes[j], p):
 			return false
-		case !sameGroup && !self.released && !other.released && w.processes[j].hasRequestMark():
+		case !sameGroup && !self.unmarked && !other.unmarked && w.processes[j].hasRequestMark():
 			return false
 		}
 	}
@@ -177,7 +177,7 @@ func (w *world) advance(i int) (action string) {
 		case w.refusalRemoves:
 			p.call, p.step = remove, locksDirectory
 			return "decides to remove the file"
-		case w.programs[i].released:
+		case w.programs[i].unmarked:
 			p.endCall(none)
 			return "gives up"
 		}

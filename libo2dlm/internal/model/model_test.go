@@ -84,21 +84,22 @@ func (c *setup) next(s state, visit func(state, event)) (fault string) {
 
 // The programs of node 0, and those of the other nodes.
 var (
-	plain        = program{}
-	container    = program{run: 1}
-	sandbox      = program{isolated: true}
-	oldPlain     = program{released: true}
-	oldContainer = program{run: 1, released: true}
-	oldSandbox   = program{isolated: true, released: true}
+	plain     = program{}
+	container = program{run: 1}
+	sandbox   = program{isolated: true}
 
-	second = program{node: 1, released: true}
-	third  = program{node: 2, released: true}
+	unmarkedPlain     = program{unmarked: true}
+	unmarkedContainer = program{run: 1, unmarked: true}
+	unmarkedSandbox   = program{isolated: true, unmarked: true}
+
+	// A program that is alone on its node needs no marks, and has fewer states without them.
+	second = program{node: 1, unmarked: true}
+	third  = program{node: 2, unmarked: true}
 )
 
-func nonblockingCalls(p process) bool { return p.nonblocking || p.call == upgrade }
-func tries(p process) bool            { return p.nonblocking && p.call != remove }
-func conversions(p process) bool      { return p.held != none }
-func removals(p process) bool         { return p.call == remove }
+func tries(p process) bool       { return p.nonblocking && p.call != remove }
+func conversions(p process) bool { return p.held != none }
+func removals(p process) bool    { return p.call == remove }
 
 type testCase struct {
 	name string
@@ -125,9 +126,9 @@ func TestRulesHold(t *testing.T) {
 	few := uint8(seeds.Count(3, 4))
 	run(t, []testCase{
 		{"two nodes", setup{programs: []program{plain, second}}, ""},
-		{"beside a released program", setup{programs: []program{plain, oldPlain, second}, maxCalls: many}, ""},
+		{"two programs", setup{programs: []program{plain, plain, second}, maxCalls: many}, ""},
 		{"a container", setup{programs: []program{plain, container, second}, maxCalls: many}, ""},
-		{"Lock beside a released sandbox", setup{programs: []program{sandbox, oldSandbox, second}, omits: nonblockingCalls, maxCalls: many}, ""},
+		{"two sandboxes", setup{programs: []program{sandbox, sandbox, second}, maxCalls: many}, ""},
 		{"three nodes", setup{programs: []program{plain, second, third}, maxCalls: few}, ""},
 		{"a group and a sandbox", setup{programs: []program{plain, plain, sandbox, second}, maxCalls: few}, ""},
 		{"containers on two nodes", setup{programs: []program{plain, container, {node: 1}, {node: 1, run: 1}}, maxCalls: few}, ""},
@@ -142,16 +143,8 @@ func TestRulesAreNeeded(t *testing.T) {
 		{"a new name skips the gate", setup{programs: two, newNameSkipsGate: true}, hang},
 		{"a removal skips the claim", setup{programs: three, removalSkipsClaim: true, omits: conversions}, hang},
 		{"a drop beside an upgrade", setup{programs: three, dropBesideUpgrade: true}, stall},
-		{"containers without marks", setup{programs: []program{oldPlain, oldContainer, second}, omits: removals}, hang},
-		{"sandboxes without marks", setup{programs: []program{oldSandbox, oldSandbox, second}, omits: tries}, stall},
-	})
-}
-
-// The guide names this limit: marks do not protect from a released program with another claim file.
-func TestReleasedNeedsClaimFile(t *testing.T) {
-	run(t, []testCase{
-		{"in the container", setup{programs: []program{plain, oldContainer, second}, omits: removals}, hang},
-		{"on the host", setup{programs: []program{oldPlain, container, second}, omits: removals}, hang},
+		{"containers without marks", setup{programs: []program{unmarkedPlain, unmarkedContainer, second}, omits: removals}, hang},
+		{"sandboxes without marks", setup{programs: []program{unmarkedSandbox, unmarkedSandbox, second}, omits: tries}, stall},
 	})
 }
 
@@ -166,7 +159,7 @@ func TestForeignReader(t *testing.T) {
 	run(t, []testCase{
 		{"a lock and tar", setup{programs: one, judges: ours, omits: func(p process) bool { return rsync(p) || removals(p) }}, hang},
 		{"a removal and rsync", setup{programs: one, judges: ours, omits: tar}, stall},
-		{"a released candidate and tar", setup{programs: []program{oldPlain, reader, second}, lease: true, judges: ours, omits: rsync}, hang},
+		{"a candidate without marks and tar", setup{programs: []program{unmarkedPlain, reader, second}, lease: true, judges: ours, omits: rsync}, hang},
 		{"a refusal removes the lease beside tar", setup{programs: one, lease: true, refusalRemoves: true, judges: removals, omits: rsync}, hang},
 		{"a refusal removes the lease beside rsync", setup{programs: one, lease: true, refusalRemoves: true, judges: removals, omits: tar}, stall},
 		{"candidates alone", setup{programs: []program{plain, {node: 1}, third}, lease: true}, ""},

@@ -48,8 +48,15 @@ var (
 		{"read-only /run", readOnlyRun + "/opt/caller"},
 	}
 
-	// A released program is safe only if all programs of its node share /run.
-	kindsWithReleased = []kind{kinds[0], {"released", "/opt/released"}, {"PID namespace", ownPIDs + "/opt/caller"}}
+	// Programs of both versions share the locks, and most of them cannot use the node's claim file.
+	kindsWithReleased = []kind{
+		kinds[0], kinds[2], kinds[6],
+		{"released", "/opt/released"},
+		{"released, with a read-only /run", readOnlyRun + "/opt/released"},
+		{"released, as a user with a read-only /run", readOnlyRun + asBob + "/opt/released"},
+		{"released, in its own PID namespace", ownPIDs + "/opt/released"},
+		{"released, with its own /run", ownRun + "/opt/released"},
+	}
 )
 
 const (
@@ -82,10 +89,7 @@ func clusterWithGroup(tb lab.TB) *lab.Cluster {
 		options = append(options, lab.ExactTimers())
 	}
 	c := lab.Start(tb, options...)
-	for i, n := range c.Nodes() {
-		if i == releasedNode && len(releases()) > 0 {
-			continue // with a lock group, a cancelled request of commit 2d6f76d can spin forever
-		}
+	for _, n := range c.Nodes() {
 		n.MustShell("mkdir -p /etc/default && echo O2CB_LOCK_GROUP=" + lockGroup + " >>/etc/default/o2cb && chmod 666 " + c.Disk(1))
 	}
 	rig.Load(tb, c)

@@ -32,7 +32,7 @@ func buildAt(tb lab.TB, commit, program string) string {
 mkdir -p "$2/tests/locks/chaos"
 cp -R "$4" history "$2/tests/locks/chaos"
 cp "$3/tests/go.mod" "$3/tests/go.sum" "$2/tests"
-CGO_ENABLED=0 go -C "$2/tests" build -mod=mod -buildvcs=false -tags released -o "../$4-$1" "./locks/chaos/$4"`
+CGO_ENABLED=0 go -C "$2/tests" build -mod=mod -buildvcs=false -o "../$4-$1" "./locks/chaos/$4"`
 	dir := tb.TempDir()
 	if out, err := exec.Command("sh", "-ec", script, "sh", commit, dir, repo.Path(), program).CombinedOutput(); err != nil {
 		tb.Fatalf("build the %s against %s (a shallow clone needs git fetch --unshallow): %v\n%s", program, commit, err, out)

@@ -58,7 +58,6 @@ func begin(tb lab.TB, c *lab.Cluster, worker, domain string, released ...string)
 }
 
 // start starts a program. If there are released workers, every second program of releasedNode is one of them.
-// That node has no containers, because early releases need a shared /run.
 func (r *run) start(g *guest) *program {
 	r.tb.Helper()
 	r.started++

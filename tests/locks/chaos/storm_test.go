@@ -47,7 +47,7 @@ func (r *run) storm(d time.Duration) {
 	squalls := max(2, int(d/squall))
 	for i := range squalls {
 		r.gusts(d / time.Duration(2*squalls))
-		r.freeze(r.guests[i%releasedNode])
+		r.freeze(r.guests[i%len(r.guests)])
 		victim := 1 + rand.IntN(len(r.guests)-1)
 		if i%2 == 0 {
 			r.cutPower(victim)

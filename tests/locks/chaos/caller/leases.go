@@ -57,17 +57,12 @@ func (u *user) lead(ctx context.Context, l *libo2dlm.Lease) {
 	u.note("Lease.Resign", l.Resign(context.Background()))
 }
 
-// abandonedReleaser is a Lease of a library that is newer than commit 2d6f76d.
-type abandonedReleaser interface {
-	ReleaseAbandoned(context.Context) (bool, error)
-}
-
 func (u *user) follow(ctx context.Context, l *libo2dlm.Lease) {
 	note := func(call string, err error) bool {
 		return u.note(call, err, libo2dlm.ErrNoOwner, libo2dlm.ErrOwnerUnknown)
 	}
-	if recent, ok := any(l).(abandonedReleaser); ok && oneIn(2) {
-		_, err := recent.ReleaseAbandoned(ctx)
+	if oneIn(2) {
+		_, err := l.ReleaseAbandoned(ctx)
 		u.note("Lease.ReleaseAbandoned", err, libo2dlm.ErrBusy, libo2dlm.ErrInUse)
 	}
 	switch rand.IntN(3) {

@@ -122,12 +122,7 @@ func (u *user) convert(h *hold) {
 	u.work(h.resource, h.level)
 }
 
-var adoptsShared = true
-
 func (u *user) handOver(h *hold) {
-	if h.level == libo2dlm.Shared && !adoptsShared {
-		return
-	}
 	files, err := h.Disown()
 	if !u.note("Hold.Disown", err, libo2dlm.ErrInUse, libo2dlm.ErrBusy) {
 		return

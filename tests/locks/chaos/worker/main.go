@@ -84,10 +84,8 @@ func use(args []string) error {
 	}
 	owner := newUser(d, mutexes, files, record.goroutine(goroutines))
 	all.Go(func() { owner.own(stop) })
-	if joinsWhileLocking {
-		visitor := newUser(nil, mutexes, files, record.goroutine(goroutines+1))
-		all.Go(func() { visitor.visit(stop, args[1]) })
-	}
+	visitor := newUser(nil, mutexes, files, record.goroutine(goroutines+1))
+	all.Go(func() { visitor.visit(stop, args[1]) })
 	all.Wait()
 	if err := d.Close(); err != nil {
 		record.complain(err)

@@ -50,20 +50,11 @@ func (u *user) campaign(ctx context.Context, l *libo2dlm.Lease, register int) er
 	return err
 }
 
-// leaseRunner is a Lease of a library that has Run. Commit 8461857 does not.
-type leaseRunner interface {
-	Run(context.Context, []byte, func(context.Context) error) error
-}
-
 // runLease owns a lease that passes to the next candidate when this program is killed.
 func (u *user) runLease(ctx context.Context, l *libo2dlm.Lease, register int) error {
-	runner, ok := any(l).(leaseRunner)
-	if !ok {
-		return u.campaign(ctx, l, register)
-	}
 	ctx, cancel := context.WithTimeout(ctx, campaigning)
 	defer cancel()
-	return runner.Run(ctx, nil, func(context.Context) error {
+	return l.Run(ctx, nil, func(context.Context) error {
 		defer cancel()
 		return u.lead(register)
 	})
