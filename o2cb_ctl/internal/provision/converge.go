@@ -403,9 +403,6 @@ func (c *convergence) fenceAfter(n *node) string {
 			return s.Value
 		}
 	}
-	if n.facts.Fencing == nil {
-		return c.files.Power.After
-	}
 	return cmp.Or(c.files.Power.After, n.facts.Fencing.FenceAfter)
 }
 

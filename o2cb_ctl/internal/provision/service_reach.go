@@ -27,7 +27,7 @@ func (a *addition) tryAddresses(ctx context.Context, owner *node) {
 	if a.spec.Has("nfs") {
 		question.Package = a.group
 	}
-	silent, _ := call(ctx, a.all[at], machine.StepTryAddresses, question) // an older node cannot try
+	silent, _ := call(ctx, a.all[at], machine.StepTryAddresses, question) // a failed try is no reason for a warning
 	for _, address := range silent {
 		if port, err := netip.ParseAddrPort(address); err == nil {
 			a.leave(owner, fmt.Sprintf("%s cannot connect to %s, so try it from a client. If firewalld blocks the port, type on every node: "+

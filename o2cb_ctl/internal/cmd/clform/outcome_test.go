@@ -3,6 +3,8 @@
 package clform
 
 import (
+	"encoding/json"
+	"errors"
 	"strings"
 	"testing"
 
@@ -49,5 +51,21 @@ func TestFormWarnsOfVolumes(t *testing.T) {
 	})
 	if want := "warning: the volume /srv/data has the state not-mounted; to see why: o2cb_ctl doctor\n"; out.String() != want {
 		t.Errorf("got %q, want %q", out.String(), want)
+	}
+}
+
+// TestTooOldNodeIsRefused: nothing is copied to a node that would misread the files. One with no settings at all passes.
+func TestTooOldNodeIsRefused(t *testing.T) {
+	config, err := build.Read(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	today, _ := json.Marshal(config)
+	if _, err := parsePrinted(today); err != nil {
+		t.Errorf("%s: %v", today, err)
+	}
+	const old = `{"version":1,"cluster":"","table":"web:a:run:respawn:nginx\n","clnbd":"","settings":""}`
+	if _, err := parsePrinted([]byte(old)); !errors.Is(err, errTooOld) {
+		t.Errorf("%s: %v", old, err)
 	}
 }

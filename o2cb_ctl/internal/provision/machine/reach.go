@@ -18,14 +18,14 @@ import (
 
 // This file tests from another node whether the addresses of a service can be reached.
 
-// StepTryAddresses is unknown to older machines.
+// StepTryAddresses calls TryAddresses.
 var StepTryAddresses = answer("try-addresses", (*Machine).TryAddresses)
 
 // ServiceAddresses names the addresses of a service that runs on another node.
 type ServiceAddresses struct {
 	Addresses []string         // as in the setting address
 	Package   string           // of hanfs; may be empty
-	Ports     []netip.AddrPort `json:",omitempty"` // TCP ports on these addresses; older machines ignore them
+	Ports     []netip.AddrPort `json:",omitempty"` // TCP ports on these addresses
 }
 
 // TryAddresses returns the addresses that do not answer this machine. For the others, it returns the ports that

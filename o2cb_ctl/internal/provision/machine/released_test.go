@@ -8,7 +8,7 @@ import (
 )
 
 // TestReleasedOlderClinit: clbuild compares the note of another node with its own OlderClinit. That node may run
-// version 0.4.0, so never change this text.
+// version 0.6.0, so never change this text.
 func TestReleasedOlderClinit(t *testing.T) {
 	const released = `{"What": "its older clinit does not understand the setting service, or an address without its length or interface",
 		"Fix": "upgrade o2cb there, and type there: systemctl restart clinit", "Error": true, "Blocks": true}`
