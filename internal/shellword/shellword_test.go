@@ -10,7 +10,7 @@ import (
 
 // TestRoundTrip checks that the shell reads each byte back, at the start of a word and inside it.
 func TestRoundTrip(t *testing.T) {
-	script, want := `printf '<%s>'`, ""
+	script, want := `printf '<%s>' `+Quote(""), "<>"
 	for b := 1; b < 256; b++ {
 		for _, form := range []string{"%", "%a", "a%b%"} {
 			word := strings.ReplaceAll(form, "%", string([]byte{byte(b)}))

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/o2cb-go/o2cb/internal/shellword"
 	"github.com/o2cb-go/o2cb/tests/docs/guide"
-	"github.com/o2cb-go/o2cb/tests/harness/booted"
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
 	"github.com/o2cb-go/o2cb/tests/outside/history"
 )
@@ -86,7 +86,7 @@ func (s scene) typeLoop(lines []string, patched []*lab.Node) (string, error) {
 	began, before := s.now(), maps.Clone(s.ended)
 	s.note("%s: the loop, which must reboot %v", s.client.Name(), names(patched))
 	// A new shell, because that of try has the option -e.
-	out, err := s.try(s.client, time.Duration(len(s.nodes))*2*afterBoot, "bash -c "+booted.Quote(strings.Join(lines, "\n"))+" 2>&1")
+	out, err := s.try(s.client, time.Duration(len(s.nodes))*2*afterBoot, "bash -c "+shellword.Quote(strings.Join(lines, "\n"))+" 2>&1")
 	s.note("the loop has ended; its error is %v", err)
 	s.awaitClients()
 	s.longestWaits("the loop", began)

@@ -16,6 +16,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/o2cb-go/o2cb/internal/lazy"
+	"github.com/o2cb-go/o2cb/internal/shellword"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 )
 
@@ -24,8 +25,7 @@ import (
 // could only fail.
 
 // Check is the mode of a line that periodically checks whether its group works. It cannot appear in
-// a file: Parse generates such lines from the setting "check". An older daemon only warns about an
-// unknown setting.
+// a file: Parse generates such lines from the setting "check".
 const Check Mode = "check"
 
 // CheckProgram is the built-in program that probes a server. Its arguments are the kind of probe
@@ -273,7 +273,7 @@ func dockerCommand(text string) string {
 	}
 	for i, arg := range args {
 		if !plainWord().MatchString(arg) {
-			args[i] = "'" + strings.ReplaceAll(arg, "'", `'\''`) + "'"
+			args[i] = shellword.Always(arg)
 		}
 	}
 	return strings.Join(args, " ")

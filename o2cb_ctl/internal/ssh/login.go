@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/o2cb-go/o2cb/internal/shellword"
 )
 
 // LoginError reports that commands cannot run as root on a machine.
@@ -48,7 +50,7 @@ func (s *Shell) Login(ctx context.Context, name string, address netip.Addr) (*Ho
 	h.byHand = manualArgs
 	// The command prints the user's ID, and then why sudo cannot be used. No output means that the login has
 	// failed.
-	out, stderr, err := h.output(h.ssh(ctx, h.target, started+"; sh -c "+Quote("id -u; "+trySudo)))
+	out, stderr, err := h.output(h.ssh(ctx, h.target, started+"; sh -c "+shellword.Quote("id -u; "+trySudo)))
 	if out == "" {
 		refused := strings.Contains(stderr, "Host key verification failed") || strings.Contains(stderr, "Permission denied")
 		failure := &LoginError{

@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/o2cb-go/o2cb/internal/shellword"
 )
 
 func replace(t *testing.T, folder, name, script string) {
@@ -35,7 +37,7 @@ func TestLoginShells(t *testing.T) {
 				t.Fatal(err)
 			}
 			for _, word := range []string{"o'clock", `a\\b\n`, "hi!there", "two\nlines \\n $HOME"} {
-				if out, err := h.Run(t.Context(), nil, "printf %s "+Quote(word)); string(out) != word || err != nil {
+				if out, err := h.Run(t.Context(), nil, "printf %s "+shellword.Quote(word)); string(out) != word || err != nil {
 					t.Errorf("%q arrived as %q, %v", word, out, err)
 				}
 			}

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/o2cb-go/o2cb/internal/shellword"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 )
 
@@ -47,7 +48,7 @@ func TestRun(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		out, err := h.Run(t.Context(), []byte("input"), `printf '%s|%s|' `+Quote(`o'clock "$x"`)+` "$SUDO"; cat`)
+		out, err := h.Run(t.Context(), []byte("input"), `printf '%s|%s|' `+shellword.Quote(`o'clock "$x"`)+` "$SUDO"; cat`)
 		if string(out) != want || err != nil {
 			t.Errorf("user %s: %q, %v", user, out, err)
 		}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/o2cb-go/o2cb/internal/shellword"
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
 )
 
@@ -44,7 +45,7 @@ func Answer(t *testing.T, n *lab.Node, command, question, answer string) {
 	t.Helper()
 	n.WriteFile("/root/command", []byte("trap 'touch /tmp/end' EXIT\n"+command+"\n"), 0o644)
 	Together(t, []*lab.Node{n}, `rm -f /tmp/end; : >/tmp/shown
-		(until grep -qF `+Quote(question)+` /tmp/shown || [ -e /tmp/end ]; do sleep 0.2; done
-		echo `+Quote(answer)+`; until [ -e /tmp/end ]; do sleep 0.2; done) | script -qefc 'sh /root/command' /tmp/shown`)
+		(until grep -qF `+shellword.Quote(question)+` /tmp/shown || [ -e /tmp/end ]; do sleep 0.2; done
+		echo `+shellword.Quote(answer)+`; until [ -e /tmp/end ]; do sleep 0.2; done) | script -qefc 'sh /root/command' /tmp/shown`)
 	t.Logf("%s# %s\n%s", n.Name(), command, n.Pull("/tmp/shown"))
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/o2cb-go/o2cb/internal/shellword"
 	"github.com/o2cb-go/o2cb/tests/docs/guide"
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
 	"github.com/o2cb-go/o2cb/tests/harness/repo"
@@ -47,7 +48,7 @@ func (p *Page) Type(t *testing.T, b guide.Block) {
 	t.Logf("%s:%d, %s", p.Name, b.Line, b.Where)
 	const failed = `trap 'echo "$BASH_COMMAND: status $?" >>/root/failed' ERR` + "\n"
 	Together(t, p.Places[b.Where], "export DEBIAN_FRONTEND=noninteractive; cd /root; : >failed\n"+
-		"bash -c "+Quote(failed+p.Text(b))+" >typed 2>&1 </dev/null || { cat typed; exit 1; }")
+		"bash -c "+shellword.Quote(failed+p.Text(b))+" >typed 2>&1 </dev/null || { cat typed; exit 1; }")
 	for _, n := range p.Places[b.Where] {
 		if r := n.MustRun("cat", "/root/failed"); r.Stdout != "" {
 			t.Errorf("%s:%d: on %s failed: %s%s", p.Name, b.Line, n.Name(), r.Stdout, n.MustRun("cat", "/root/typed").Stdout)
@@ -69,6 +70,3 @@ func (p *Page) Index(t *testing.T, text string) int {
 	}
 	return i
 }
-
-// Quote returns a text as one word of a shell.
-func Quote(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }

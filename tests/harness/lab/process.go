@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/o2cb-go/o2cb/internal/shellword"
 	"github.com/o2cb-go/o2cb/tests/harness/lab/internal/wire"
 )
 
@@ -36,10 +37,7 @@ type Command struct {
 func (c Command) String() string {
 	quoted := make([]string, len(c.Args))
 	for i, arg := range c.Args {
-		quoted[i] = arg
-		if arg == "" || strings.ContainsAny(arg, " \t\n'\"\\$`&|;<>()*?[]#~!{}") {
-			quoted[i] = "'" + strings.ReplaceAll(arg, "'", `'\''`) + "'"
-		}
+		quoted[i] = shellword.Quote(arg)
 	}
 	return strings.Join(quoted, " ")
 }

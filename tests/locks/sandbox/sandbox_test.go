@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/o2cb-go/o2cb/internal/shellword"
 	"github.com/o2cb-go/o2cb/tests/harness/booted"
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
 	"github.com/o2cb-go/o2cb/tests/harness/repo"
@@ -71,7 +72,7 @@ func bootCluster(t *testing.T, nodes int, scripts ...string) *lab.Cluster {
 	for _, script := range scripts {
 		rig.Together(t, c.Nodes(), script)
 	}
-	rig.Together(t, c.Nodes(), "set -e; cd "+booted.Quote(repo.Path(".cache/containers"))+installRuntime+`
+	rig.Together(t, c.Nodes(), "set -e; cd "+shellword.Quote(repo.Path(".cache/containers"))+installRuntime+`
 		rm -f /etc/init.d/*
 		DEBIAN_FRONTEND=noninteractive dpkg --force-depends --install /tmp/o2cb.deb
 		echo shop:x:4711: >>/etc/group

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/o2cb-go/o2cb/internal/shellword"
 	"github.com/o2cb-go/o2cb/tests/harness/booted"
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
 	"github.com/o2cb-go/o2cb/tests/harness/rig"
@@ -161,7 +162,7 @@ func (s *site) changeFiles(want ...string) {
 		s.t.Error("the output shows the password")
 	}
 	booted.Await(s.t, s.Node(0), "test -s /srv/data/clock2")
-	booted.Together(s.t, s.Nodes(), `cd /etc/ocfs2/fence && [ "$(stat -c %a . beta | xargs)" = "700 600" ] && grep -F `+booted.Quote(password)+` beta &&
+	booted.Together(s.t, s.Nodes(), `cd /etc/ocfs2/fence && [ "$(stat -c %a . beta | xargs)" = "700 600" ] && grep -F `+shellword.Quote(password)+` beta &&
 		! journalctl | grep 'cr#et' && systemctl is-enabled clinit && grep ADDRESS /etc/hanfs/spare.conf`)
 	s.untouched(s.Nodes(), state, func() { s.unchanged(s.play("", 0)) })
 }

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/o2cb-go/o2cb/tests/harness/booted"
+	"github.com/o2cb-go/o2cb/internal/shellword"
 	"github.com/o2cb-go/o2cb/tests/harness/repo"
 	"github.com/o2cb-go/o2cb/tests/harness/rig"
 )
@@ -31,7 +31,7 @@ func groupsGuide(t *testing.T) (table, commands string) {
 func TestClinitGuide(t *testing.T) {
 	rig.Soak(t)
 	table, commands := groupsGuide(t)
-	prepare := "printf %s " + booted.Quote(table) + " >/root/table; printf %s " + booted.Quote(commands) + " >/root/commands"
+	prepare := "printf %s " + shellword.Quote(table) + " >/root/table; printf %s " + shellword.Quote(commands) + " >/root/commands"
 	const want = "installed: 0\ntyped: 0\nstopped: no nginx\nstarted: Welcome to nginx\n"
 	if got := contain(t, "trixie-systemd", prepare, "clinit.sh"); got != want {
 		t.Errorf("got\n%swant\n%s", got, want)

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/o2cb-go/o2cb/internal/shellword"
 	"github.com/o2cb-go/o2cb/tests/harness/booted"
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
 	"github.com/o2cb-go/o2cb/tests/harness/repo"
@@ -78,7 +79,7 @@ func TestSwitchOutage(t *testing.T) {
 	n.MustShell("systemctl restart clinit")
 	await := func(script string) {
 		t.Helper()
-		r := n.Shell("timeout 120 sh -c " + booted.Quote("until ("+script+") >/dev/null; do sleep 1; done"))
+		r := n.Shell("timeout 120 sh -c " + shellword.Quote("until ("+script+") >/dev/null; do sleep 1; done"))
 		if r.Status != 0 {
 			t.Fatalf("%s\n%s%s", script, r.Stderr, n.Shell("clstat --why; nmcli device; ip -br address; ip route; networkctl; journalctl -u clinit -u systemd-networkd -n 50").Stdout)
 		}

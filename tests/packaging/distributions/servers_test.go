@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/o2cb-go/o2cb/internal/shellword"
 	"github.com/o2cb-go/o2cb/tests/docs/guide"
 	"github.com/o2cb-go/o2cb/tests/harness/booted"
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
@@ -142,7 +143,7 @@ func compareStatus(t *testing.T, n *lab.Node, status string) {
 
 // pageHas returns a script that looks for a text in the web server's page.
 func pageHas(text string) string {
-	return "curl -fs --max-time 5 http://10.9.0.80/ | grep " + booted.Quote(text)
+	return "curl -fs --max-time 5 http://10.9.0.80/ | grep " + shellword.Quote(text)
 }
 
 // rebootBoth boots two nodes, of which one is off already. Then one of them serves the page, and status says healthy.

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/o2cb-go/o2cb/internal/shellword"
 	"github.com/o2cb-go/o2cb/tests/harness/booted"
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
 	"github.com/o2cb-go/o2cb/tests/harness/rig"
@@ -183,7 +184,7 @@ func (tw twins) add() {
 	}
 	if table != "" {
 		for _, n := range []*lab.Node{tw.first, tw.second} {
-			n.MustShell("printf %s " + booted.Quote(table) + " >>/etc/cltab && systemctl daemon-reload && clinit")
+			n.MustShell("printf %s " + shellword.Quote(table) + " >>/etc/cltab && systemctl daemon-reload && clinit")
 		}
 		for _, p := range tw.pairs {
 			if !p.added && p.options == "" {

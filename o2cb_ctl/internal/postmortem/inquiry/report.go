@@ -17,8 +17,8 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"github.com/o2cb-go/o2cb/internal/shellword"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
-	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/ssh"
 )
 
 // This file implements "o2cb_ctl report". It runs a fixed list of commands on each node, removes secrets from their
@@ -97,14 +97,14 @@ func (q *Inquiry) collect(ctx context.Context, std cli.Streams, node string) (fi
 	defer end()
 	program, root := host.Program(), ""
 	if node == q.own && q.options.Root != "/" {
-		root = ssh.Quote(q.options.Root)
+		root = shellword.Quote(q.options.Root)
 		program += " --root " + root
 	}
 	parts := reportFiles(node)
 	files = make([][]byte, len(parts))
 	for i, p := range parts {
 		command := strings.NewReplacer("O2CB ", program+" ", "ROOT", root).Replace(p.command)
-		text, err := host.Run(ctx, nil, "timeout "+commandTimeout+" sh -c "+ssh.Quote(command))
+		text, err := host.Run(ctx, nil, "timeout "+commandTimeout+" sh -c "+shellword.Quote(command))
 		for _, gap := range gapsOf(text, err) {
 			gaps = append(gaps, node+"/"+p.name+": "+gap)
 		}
