@@ -27,8 +27,9 @@ var names = []string{"alpha", "beta", "gamma", "delta"}
 // as on a real host.
 const prepare = rig.FewGenerators + `
 rm -f /usr/bin/qemu-system-i386 /etc/systemd/system/dbus.socket /etc/systemd/system/dbus.service
-dpkg -i /root/o2cb_*.deb >/dev/null
 mkdir -p ` + Volume
+
+const installPackage = "\ndpkg -i /root/o2cb_*.deb >/dev/null"
 
 // Hosts are machines with libvirt. Their names are alpha, beta, gamma and delta.
 type Hosts struct {
@@ -47,16 +48,22 @@ func Start(t *testing.T, release string, count int, options ...lab.Option) *Host
 // Machines is Start without the cluster and the volume.
 func Machines(t *testing.T, release string, count int, options ...lab.Option) *Hosts {
 	t.Helper()
-	return machines(t, release+"-systemd-libvirt", count, options...)
+	return machines(t, release+"-systemd-libvirt", prepare+installPackage, count, options...)
 }
 
-func machines(t *testing.T, root string, count int, options ...lab.Option) *Hosts {
+// WithoutPackage is Machines before our package is installed. The hosts also have rpm.
+func WithoutPackage(t *testing.T, release string, count int) *Hosts {
+	t.Helper()
+	return machines(t, release+"-systemd-libvirt-rpm", prepare, count)
+}
+
+func machines(t *testing.T, root, script string, count int, options ...lab.Option) *Hosts {
 	t.Helper()
 	if os.Getuid() != 0 {
 		t.Skip("a clean Debian needs root")
 	}
 	options = append([]lab.Option{lab.Names(names[:count]...), lab.Disk("data", "512M")}, options...)
-	c := booted.Machines(t, root, count, prepare, options...)
+	c := booted.Machines(t, root, count, script, options...)
 	booted.Trust(t, c.Nodes())
 	return &Hosts{c}
 }

@@ -16,7 +16,7 @@ const UEFIProgram = Volume + "/guest.efi"
 // StartUEFI is like Start, and the hosts also have OVMF, swtpm and virt-install. Only make soak should build their root.
 func StartUEFI(t *testing.T, release string, count int) *Hosts {
 	t.Helper()
-	h := machines(t, release+"-systemd-libvirt-uefi", count, lab.Memory("768M"))
+	h := machines(t, release+"-systemd-libvirt-uefi", prepare+installPackage, count, lab.Memory("768M"))
 	Form(t, h.Nodes(), h.Disk(0))
 	dir := t.TempDir()
 	object, program := filepath.Join(dir, "uefi.o"), filepath.Join(dir, "uefi.efi")

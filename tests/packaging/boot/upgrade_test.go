@@ -41,6 +41,7 @@ func TestLiveUpgrade(t *testing.T) {
 	ours(t, c.Node(0), true)
 	fenceProcess(t, c.Node(0))
 	alive(t, c, "with the last release on one node")
+	t.Run("refusals", func(t *testing.T) { checkRefusals(t, c.Node(0)) })
 	install(t, c.Node(1), deb)
 	ours(t, c.Node(1), true)
 	alive(t, c, "with the last release and today's package")
