@@ -12,22 +12,19 @@ import (
 	"reflect"
 	"slices"
 	"strconv"
-	"strings"
 	"testing"
 
 	"github.com/rogpeppe/go-internal/testscript"
 	"github.com/rogpeppe/go-internal/txtar"
 )
 
-// TestReleasedLines runs command lines of the last release. Two commands hold each to
+// TestReleasedLines runs command lines of the last release. One command holds each to
 // its exit status and output:
 //
 //	released STATUS OUTPUT COMMAND…
-//	corrected 'WORDS' STATUS OUTPUT COMMAND…
 //
 // OUTPUT is a file that standard output must equal, or a .json that it must contain:
-// more fields and more elements of lists are allowed. "-" stands for any output. A
-// corrected result was wrong in the release; docs/compatibility.md has the words.
+// more fields and more elements of lists are allowed. "-" stands for any output.
 func TestReleasedLines(t *testing.T) {
 	folder := filepath.Join(releasedFolder, "lines")
 	testscript.Run(t, testscript.Params{
@@ -36,14 +33,6 @@ func TestReleasedLines(t *testing.T) {
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"released": func(ts *testscript.TestScript, _ bool, args []string) {
 				holdLine(ts, filepath.Join(folder, ts.Name()+".txtar"), args)
-			},
-			"corrected": func(ts *testscript.TestScript, _ bool, args []string) {
-				text, err := os.ReadFile("../docs/compatibility.md")
-				ts.Check(err)
-				if !strings.Contains(strings.Join(strings.Fields(string(text)), " "), args[0]) {
-					ts.Fatalf("docs/compatibility.md does not say %q", args[0])
-				}
-				holdLine(ts, filepath.Join(folder, ts.Name()+".txtar"), args[1:])
 			},
 		},
 	})
@@ -61,7 +50,7 @@ func holdLine(ts *testscript.TestScript, script string, args []string) {
 	} else {
 		ts.Check(err)
 	}
-	const advice = "keep it, or, if it was wrong, say so in docs/compatibility.md and mark the line as corrected (CONTRIBUTING.md, What was released)"
+	const advice = "keep it, unless users gain from the change and the changelog has the upgrade step (CONTRIBUTING.md, What was released)"
 	if status != want {
 		ts.Fatalf("exit status %d, and %d in the release: %s", status, want, advice)
 	}
