@@ -107,7 +107,7 @@ type Report struct {
 	Cluster  *Membership     `json:"cluster,omitempty"` // nil if this node is not in a cluster
 	Awaits   string          `json:"awaits,omitempty"`  // an unconnected node whose daemon has joined, so that this one must not join alone
 	Stall    string          `json:"stall,omitempty"`   // why volumes and locks may block; failed checks do not count during a stall
-	Pulse    bool            `json:"pulse,omitempty"`   // the daemon updates the report's modification time every few seconds
+	Pulse    bool            `json:"pulse,omitempty"`   // always true: the daemon updates the report's modification time every few seconds
 	Silent   time.Duration   `json:"-"`                 // the time since that update, if the daemon is stopped or hangs
 	Full     string          `json:"full,omitempty"`    // a directory that the daemon cannot write to; the other fields date from Time
 }
@@ -142,7 +142,7 @@ type GroupReport struct {
 
 	Trouble string `json:"trouble,omitempty"` // what is missing or must not be on this node, or why the group fails on another node
 
-	// The codes of Waits and Trouble; see Problem. An older daemon reports none.
+	// The codes of Waits and Trouble; see Problem.
 	WaitsCode   string `json:"waitsCode,omitempty"`
 	TroubleCode string `json:"troubleCode,omitempty"`
 
@@ -195,7 +195,7 @@ type ClusterReport struct {
 	Failover  *Failover  `json:"failover,omitempty"`  // set if the group moved to its owner without a command
 
 	Problems []string `json:"problems,omitempty"` // the problems that an owner on another node reports
-	Codes    []string `json:"codes,omitempty"`    // the code of each entry of Problems; an older owner reports none
+	Codes    []string `json:"codes,omitempty"`    // the code of each entry of Problems
 	Subjects []string `json:"subjects,omitempty"` // the subject of each entry, likewise
 	Silent   bool     `json:"silent,omitempty"`   // the owner writes no heartbeat, and does not answer on the network
 	Down     bool     `json:"down,omitempty"`     // Problems keep the group from working, or the owner retries it after a failure
@@ -210,7 +210,7 @@ type Event = placement.Event
 // Obstacle is why a node could not take a group over.
 type Obstacle struct {
 	Node    string `json:"node"`
-	Code    string `json:"code,omitempty"`    // the kind of obstacle; an older daemon reports none
+	Code    string `json:"code,omitempty"`    // the kind of obstacle
 	Subject string `json:"subject,omitempty"` // the mount point, group or line of the table (FILE:NUMBER) that is the cause
 	What    string `json:"what"`
 	Fix     string `json:"fix"`
@@ -255,7 +255,7 @@ func ReadReport(c Config) (Report, error) {
 	// The modification time shows whether the daemon could not replace the report, or has stopped renewing it.
 	if info, statErr := os.Stat(c.reportPath()); statErr == nil && info.ModTime().Equal(staleTime) {
 		r.Full = c.Dir
-	} else if statErr == nil && r.Pulse && time.Since(info.ModTime()) > livenessTimeout {
+	} else if statErr == nil && time.Since(info.ModTime()) > livenessTimeout {
 		r.Silent = time.Since(info.ModTime())
 	}
 	// A killed daemon leaves its report behind.

@@ -77,8 +77,7 @@ func (p *Package) Clients() error {
 	return err
 }
 
-// v4Clients returns the NFSv4 clients of the package. Outside a namespace it reads /proc/fs/nfsd, because a
-// package that the first release has started has no mount of its own.
+// v4Clients returns the NFSv4 clients of the package. Outside a namespace it reads /proc/fs/nfsd.
 func (p *Package) v4Clients() []nfsd.Client {
 	if n := p.namespace(); n.Exists() {
 		return n.Server().Clients()

@@ -4,7 +4,6 @@
 package errorlog
 
 import (
-	"context"
 	"errors"
 	"maps"
 	"sync"
@@ -63,19 +62,4 @@ func (f *Filter) record(operation string, err error) bool {
 	before := f.recent[key].count
 	f.recent[key] = series{before + 1, time.Now()}
 	return before == f.Tolerate // true only once in each series
-}
-
-type logKey struct{}
-
-// WithLog returns a context that carries a log, for a loop whose released signature has no logger.
-func WithLog(ctx context.Context, logf func(format string, args ...any)) context.Context {
-	return context.WithValue(ctx, logKey{}, logf)
-}
-
-// LogOf returns the log that WithLog has stored in ctx, or one that discards its messages.
-func LogOf(ctx context.Context) func(format string, args ...any) {
-	if logf, ok := ctx.Value(logKey{}).(func(string, ...any)); ok {
-		return logf
-	}
-	return func(string, ...any) {}
 }

@@ -44,7 +44,7 @@ const (
 	CheckPending     = "check-pending"
 	LineRunning      = "line-running" // the group waits for the end of a line
 	SystemdMissing   = "systemd-missing"
-	// Unclassified is what the older clinit of another node reports.
+	// Unclassified is the code of a problem that clinit has reported without one.
 	Unclassified = "unclassified"
 )
 

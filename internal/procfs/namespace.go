@@ -3,7 +3,6 @@
 package procfs
 
 import (
-	"cmp"
 	"errors"
 	"io/fs"
 	"os"
@@ -42,12 +41,12 @@ func (f FS) HasHostName() bool { return f.namespaceOr("uts", hostUTSNamespace) =
 func Exists(pid int) bool { return pid > 0 && !errors.Is(unix.Kill(pid, 0), unix.ESRCH) }
 
 // DaemonExited reports whether the daemon that has stored its PID and its [PIDNamespace] is known to have exited.
-// An empty namespace, as from version 0.3.0, means the host's. lock is the file that the daemon locks while it runs.
+// lock is the file that the daemon locks while it runs.
 //
 // In another namespace, the result is false for a user who may not open that file. So also check the age of the record.
 func DaemonExited(pid int, namespace, lock string) bool {
 	own := PIDNamespace()
-	isSame := cmp.Or(namespace, hostPIDNamespace) == own
+	isSame := namespace == own
 	if pid <= 0 || isSame && !Exists(pid) {
 		return true
 	}

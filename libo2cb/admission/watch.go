@@ -29,14 +29,9 @@ import (
 // The device must bypass the page cache. If the region already runs on this node, this node's own
 // heartbeats are accepted. Watch takes as long as [beat.Intruders]. It returns a [*Refusal] or the
 // error from reading the device.
-func Watch(ctx context.Context, device io.ReaderAt, v *volume.Volume, c *cluster.Cluster) error {
-	// The signature of Watch is public and cannot gain a parameter. So package heartbeat passes its root directory in a
-	// wrapper around the device.
-	root := "/"
-	if withRoot, is := device.(hbrecord.Device); is {
-		device = withRoot.ReaderAt
-		root = withRoot.Root
-	}
+//
+// root is the root directory of the machine, below which the records of earlier heartbeats are stored.
+func Watch(ctx context.Context, root string, device io.ReaderAt, v *volume.Volume, c *cluster.Cluster) error {
 	watch, err := newWatch(v, c)
 	if err != nil {
 		return err

@@ -80,7 +80,7 @@ func TestWriters(t *testing.T) {
 			check("Confirm", Confirm(disk, before, v, c))
 
 			defer time.AfterFunc(2*time.Second, write).Stop()
-			check("Watch", Watch(t.Context(), hbrecord.Device{ReaderAt: disk, Root: t.TempDir()}, v, c))
+			check("Watch", Watch(t.Context(), t.TempDir(), disk, v, c))
 		})
 	}
 }
@@ -110,7 +110,7 @@ func TestFailedCheck(t *testing.T) {
 	if err := Confirm(disk, before, v, twoNodes()); !errors.Is(err, os.ErrClosed) {
 		t.Errorf("Confirm with a failed disk: %v", err)
 	}
-	if err := Watch(t.Context(), hbrecord.Device{ReaderAt: disk, Root: t.TempDir()}, v, twoNodes()); !errors.Is(err, os.ErrClosed) {
+	if err := Watch(t.Context(), t.TempDir(), disk, v, twoNodes()); !errors.Is(err, os.ErrClosed) {
 		t.Errorf("Watch with a failed disk: %v", err)
 	}
 }
@@ -135,7 +135,7 @@ func TestRecordsShortenTheWatch(t *testing.T) {
 			imagetest.BeatIn(t, disk.Name(), v.Area, block)
 			fixture.Must(t, test.store(root).Save(region, hbrecord.Record{Block: block, Silent: test.silent}))
 			began := time.Now()
-			err := Watch(t.Context(), hbrecord.Device{ReaderAt: disk, Root: root}, v, twoNodes())
+			err := Watch(t.Context(), root, disk, v, twoNodes())
 			if took := time.Since(began); err != nil || (took >= block.DeadTime) != test.waits {
 				t.Errorf("%s: %v after %v", name, err, took)
 			}

@@ -140,11 +140,11 @@ func (q *Inquiry) compareDeadThreshold(p *Peer, s volume.Slot) {
 type fencing struct {
 	Magic            [4]byte // a later layout must change this
 	Storage, Restart bool
-	After            [10]byte    // the value of O2CB_FENCE_AFTER
-	Files            [32]byte    // a bit for each node that has a fence file
-	Notify           bool        // O2CB_NOTIFY is set; its value may be secret
-	Watchdog         uint8       // the seconds of O2CB_WATCHDOG_FENCING plus 1; older versions publish 0
-	Uncopied         settingSums // older versions publish zeros
+	After            [10]byte // the value of O2CB_FENCE_AFTER
+	Files            [32]byte // a bit for each node that has a fence file
+	Notify           bool     // O2CB_NOTIFY is set; its value may be secret
+	Watchdog         uint8    // the seconds of O2CB_WATCHDOG_FENCING plus 1
+	Uncopied         settingSums
 }
 
 const fencingMagic = "o2cf"
@@ -186,7 +186,7 @@ func decodeFencing(block []byte) (f fencing, ok bool) {
 
 func (f fencing) hasFile(node int) bool { return f.Files[node/8]&(1<<(node%8)) != 0 }
 
-// compareFencing returns how the fencing of a peer differs. An older peer publishes none, and has no differences.
+// compareFencing returns how the fencing of a peer differs. A peer that publishes none has no differences.
 func (q *Inquiry) compareFencing(peer int, block []byte) (found []peers.Difference) {
 	own, known := decodeFencing(q.fencing)
 	theirs, published := decodeFencing(block)
@@ -201,10 +201,7 @@ func (q *Inquiry) compareFencing(peer int, block []byte) (found []peers.Differen
 	add(settings.StorageFencing, strconv.FormatBool(own.Storage), strconv.FormatBool(theirs.Storage))
 	add(settings.FenceAfter, unix.ByteSliceToString(own.After[:]), unix.ByteSliceToString(theirs.After[:]))
 	add(settings.FenceRestart, strconv.FormatBool(own.Restart), strconv.FormatBool(theirs.Restart))
-	if theirs.Watchdog > 0 {
-		add(settings.WatchdogFencing, settings.FormatWatchdog(int(own.Watchdog)-1),
-			settings.FormatWatchdog(int(theirs.Watchdog)-1))
-	}
+	add(settings.WatchdogFencing, settings.FormatWatchdog(int(own.Watchdog)-1), settings.FormatWatchdog(int(theirs.Watchdog)-1))
 	words := map[bool]string{true: "present", false: "missing"}
 	add(settings.Notify, words[own.Notify], words[theirs.Notify])
 	found = append(found, theirs.Uncopied.differences(q.uncopied)...)

@@ -34,8 +34,6 @@ func inquiryOn(t *testing.T, settings string, files ...string) *Inquiry {
 
 func TestCompareFencing(t *testing.T) {
 	all := []string{"alpha", "beta", "gamma"}
-	noWatchdog := inquiryOn(t, "")
-	clear(noWatchdog.fencing[49:]) // the spare bytes of the first layout
 	for name, c := range map[string]struct {
 		own, beta *Inquiry
 		want      string
@@ -47,17 +45,15 @@ func TestCompareFencing(t *testing.T) {
 		"missing here": {inquiryOn(t, "", "alpha", "gamma"), inquiryOn(t, "", all...), "[/etc/ocfs2/fence/beta is present there and missing here]"},
 		"settings": {inquiryOn(t, ""), inquiryOn(t, "O2CB_STORAGE_FENCING=true\nO2CB_FENCE_AFTER=dry-run\nO2CB_FENCE_RESTART=true\n"),
 			"[O2CB_STORAGE_FENCING is true there and false here O2CB_FENCE_AFTER is dry-run there and 3 here O2CB_FENCE_RESTART is true there and false here]"},
-		"watchdog":                {inquiryOn(t, "O2CB_WATCHDOG_FENCING=true\n"), inquiryOn(t, ""), "[O2CB_WATCHDOG_FENCING is false there and 5 here]"},
-		"watchdog in seconds":     {inquiryOn(t, "O2CB_WATCHDOG_FENCING=true\n"), inquiryOn(t, "O2CB_WATCHDOG_FENCING=5\n"), "[]"},
-		"before watchdog fencing": {inquiryOn(t, "O2CB_WATCHDOG_FENCING=true\n"), noWatchdog, "[]"},
-		"no recipient":            {inquiryOn(t, "O2CB_NOTIFY=root\n"), inquiryOn(t, ""), "[O2CB_NOTIFY is missing there and present here]"},
-		"another recipient":       {inquiryOn(t, "O2CB_NOTIFY=root\n"), inquiryOn(t, "O2CB_NOTIFY=ops\n"), "[]"},
+		"watchdog":            {inquiryOn(t, "O2CB_WATCHDOG_FENCING=true\n"), inquiryOn(t, ""), "[O2CB_WATCHDOG_FENCING is false there and 5 here]"},
+		"watchdog in seconds": {inquiryOn(t, "O2CB_WATCHDOG_FENCING=true\n"), inquiryOn(t, "O2CB_WATCHDOG_FENCING=5\n"), "[]"},
+		"no recipient":        {inquiryOn(t, "O2CB_NOTIFY=root\n"), inquiryOn(t, ""), "[O2CB_NOTIFY is missing there and present here]"},
+		"another recipient":   {inquiryOn(t, "O2CB_NOTIFY=root\n"), inquiryOn(t, "O2CB_NOTIFY=ops\n"), "[]"},
 		"uncopied settings": {inquiryOn(t, "O2CB_LOCK_GROUP=shop\n"), inquiryOn(t, "O2CB_IF_DECLARED_DEAD=warn\n"),
 			"[O2CB_IF_DECLARED_DEAD is warn there and reset here O2CB_LOCK_GROUP is not set there and shop here]"},
-		"another group":        {inquiryOn(t, "O2CB_LOCK_GROUP=a\n"), inquiryOn(t, "O2CB_LOCK_GROUP=b\n"), "[O2CB_LOCK_GROUP is another value there and a here]"},
-		"reset, written out":   {inquiryOn(t, ""), inquiryOn(t, "O2CB_IF_DECLARED_DEAD=Reset\n"), "[]"},
-		"before the checksums": {inquiryOn(t, "O2CB_LOCK_GROUP=shop\nO2CB_IF_DECLARED_DEAD=warn\n"), noWatchdog, "[]"},
-		"an older peer":        {inquiryOn(t, "O2CB_STORAGE_FENCING=true\n", all...), &Inquiry{fencing: make([]byte, peers.RecordSize)}, "[]"},
+		"another group":      {inquiryOn(t, "O2CB_LOCK_GROUP=a\n"), inquiryOn(t, "O2CB_LOCK_GROUP=b\n"), "[O2CB_LOCK_GROUP is another value there and a here]"},
+		"reset, written out": {inquiryOn(t, ""), inquiryOn(t, "O2CB_IF_DECLARED_DEAD=Reset\n"), "[]"},
+		"nothing published":  {inquiryOn(t, "O2CB_STORAGE_FENCING=true\n", all...), &Inquiry{fencing: make([]byte, peers.RecordSize)}, "[]"},
 	} {
 		if got := fmt.Sprint(c.own.compareFencing(1, c.beta.fencing)); got != c.want {
 			t.Errorf("%s: %s, want %s", name, got, c.want)

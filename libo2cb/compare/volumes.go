@@ -26,7 +26,7 @@ import (
 // storage: another volume, another folder of the same volume (a bind mount), or
 // a copy of the disk with the same UUID.
 
-// mountRecord is what a node publishes about its mounts, in the layout of the value block. Older versions publish none.
+// mountRecord is what a node publishes about its mounts, in the layout of the value block.
 type mountRecord struct {
 	Time   uint32 // in Unix seconds, by the clock that also stamps the node's heartbeats
 	Mounts [10]mountSum

@@ -3,7 +3,6 @@
 package fence
 
 import (
-	"errors"
 	"hash/crc32"
 	"os"
 	"slices"
@@ -11,8 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/join"
-	"github.com/o2cb-go/o2cb/libo2cb/internal/hbblock"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
@@ -25,28 +22,7 @@ type rack struct {
 	devices  []string // one plain disk if it is nil
 	global   bool
 	absent   int  // configured nodes that never come
-	old      bool // every other node uses no windows
 	steps    bool // the clocks step during the start
-}
-
-// withoutWindow is the part of BeforeStart that decides when version 0.4.0 writes its first heartbeat.
-func (p *process) withoutWindow(peers *join.PeerWatch, prepare func() error) error {
-	if join.ReadTraces(peers.Cluster, peers.Volume).Crashed() {
-		_ = p.Sleep(p.ctx, intruderWatch)
-		if err := prepare(); err != nil {
-			return err
-		}
-		_ = peers.Volume.EditBlock(p.number, func(raw []byte) bool { hbblock.Clear(raw); return true })
-	}
-	for range 2 {
-		if err := prepare(); err != nil {
-			return err
-		}
-		if err := peers.Prepare(p.ctx); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // play boots the rack, and returns how long each node takes for its mounts, in ascending order.
@@ -57,7 +33,6 @@ func (r rack) play(w *world) (times []time.Duration) {
 	w.global, w.quickReboot, w.slowChecks = r.global, r.cut, 700*time.Millisecond
 	w.build(r.nodes+r.absent, false, r.devices...)
 	for _, n := range w.nodes {
-		n.lastRelease = r.old && n.number%2 == 1
 		w.powerOn(n).powerCut()
 	}
 	nodes := slices.Clone(w.nodes)
@@ -117,14 +92,7 @@ func (r rack) mountAll(b *boot) {
 	}
 	var all sync.WaitGroup
 	for _, device := range r.devices {
-		all.Go(func() {
-			err := b.mount(device)
-			for attempt := 1; errors.Is(err, errAborted) && b.lastRelease && attempt < 5; attempt++ { // the late mount
-				time.Sleep(15*time.Second + time.Duration(b.number)*time.Second)
-				err = b.mount(device)
-			}
-			b.check(err)
-		})
+		all.Go(func() { b.check(b.mount(device)) })
 	}
 	all.Wait()
 }
@@ -169,13 +137,6 @@ func TestRacks(t *testing.T) {
 		racks = append(racks, rack{nodes: 32, interval: bootStep, cut: true}, rack{nodes: 8, interval: 2 * bootStep, cut: true, absent: 4})
 	}
 	simulate(t, len(racks), func(w *world, variant int) { racks[variant].expectQuick(w) })
-}
-
-// TestRackWithLastRelease: the nodes without windows abort starts, also those of the others. All mount in the end.
-func TestRackWithLastRelease(t *testing.T) {
-	simulate(t, 3, func(w *world, variant int) {
-		rack{nodes: 12, interval: time.Duration(variant) * bootStep, old: true}.play(w)
-	})
 }
 
 // TestOrdinaryDayHasNoWindow: nearly all nodes write to the volume, or are connected through another one.

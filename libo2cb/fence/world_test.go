@@ -63,9 +63,8 @@ type node struct {
 	settings string
 	inactive string // a logical volume that is not active here
 
-	unplugged   bool // from the cluster's network
-	serves      bool // the disks
-	lastRelease bool // it starts its heartbeats as version 0.4.0 does
+	unplugged bool // from the cluster's network
+	serves    bool // the disks
 
 	plug        int           // the node that its fence file names; -1 without a file
 	lying       bool          // its device reports "off", and switches nothing

@@ -22,7 +22,6 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/fence"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/join"
-	"github.com/o2cb-go/o2cb/libo2cb/internal/hbrecord"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
@@ -88,7 +87,7 @@ func (cand *candidate) checkAndWait(ctx context.Context, k *Keeper, c *cluster.C
 // watchIntruders fails if an intruder writes heartbeats to the device. It is [admission.Watch], with the records of
 // earlier heartbeats that are stored below the Keeper's root.
 func (k *Keeper) watchIntruders(ctx context.Context, device io.ReaderAt, v *volume.Volume, c *cluster.Cluster) error {
-	return admission.Watch(ctx, hbrecord.Device{ReaderAt: device, Root: k.root}, v, c)
+	return admission.Watch(ctx, k.root, device, v, c)
 }
 
 // prepareWrites makes sure that the kernel will be able to write this node's block. Without this, the start would fail

@@ -141,7 +141,7 @@ func update(file string, change func([]Reason) []Reason) error {
 }
 
 // parse reads the lines of a file. The first release wrote "2026-12-24 04:14:15: why", in local
-// time. Damaged lines are skipped.
+// time, and the file keeps such lines. Damaged lines are skipped.
 func parse(text string) []Reason {
 	var all []Reason
 	for line := range strings.Lines(text) {

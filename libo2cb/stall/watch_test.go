@@ -11,7 +11,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/o2cb-go/o2cb/internal/errorlog"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 )
 
@@ -40,7 +39,7 @@ func TestErrorsAreLogged(t *testing.T) {
 				logged := make(chan string, 10000)
 				ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 				defer cancel()
-				ctx = errorlog.WithLog(ctx, func(format string, args ...any) { logged <- fmt.Sprintf(format, args...) })
+				w.logf = func(format string, args ...any) { logged <- fmt.Sprintf(format, args...) }
 				w.run(ctx, func(reason string) { t.Errorf("%s: a stall: %q", broken, reason) })
 				if got := len(logged); got != want || got > 0 && !strings.HasSuffix(<-logged, broken+": broken") {
 					t.Errorf("%s for %v: %d messages, want %d that name it", broken, lasts, got, want)

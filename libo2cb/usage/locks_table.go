@@ -140,8 +140,8 @@ type ticket struct {
 // kernel for a lock that is not known. A ticket can reveal that lock, and addTickets returns the waiters that remain
 // unknown.
 //
-// With an earlier version of libo2dlm, the process of a request that has timed out has only its ticket. Such a
-// process becomes a waiter here.
+// A process that was stopped between two steps of its request may have only its ticket. It blocks the queue, so it
+// becomes a waiter here.
 func (t lockTable) addTickets(tickets []ticket, unknown []LockWaiter) []LockWaiter {
 	if len(tickets) == 0 {
 		return unknown

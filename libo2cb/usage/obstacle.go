@@ -19,7 +19,7 @@ type Obstacle struct {
 	Mend string `json:"mend"` // the fix
 }
 
-// MarshalJSON encodes the fix as "fix" and, for compatibility with the first release, as "mend".
+// MarshalJSON encodes the fix as "fix", and also as "mend", which the published schemas require.
 func (o Obstacle) MarshalJSON() ([]byte, error) {
 	type fields Obstacle // the same fields without this method, which would call itself
 	return json.Marshal(struct {

@@ -222,8 +222,8 @@ func Added(root, archive string) ([]string, error) {
 	return added, err
 }
 
-// archivedFile is a file in an archive. Its access is Private or unknown, but never Public, because older versions
-// archive every file with mode 0644.
+// archivedFile is a file in an archive. Its access is Private or unknown, but never Public, because stored archives
+// of early releases have every file with mode 0644.
 type archivedFile struct {
 	text   string
 	access Access

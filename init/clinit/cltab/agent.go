@@ -24,7 +24,7 @@ import (
 // stops it.
 
 // ocfMode is the mode of a line that names an OCF resource agent. No Line has it: Parse expands such a line into a
-// start, a monitor and a stop. An older clinit rejects the unknown mode.
+// start, a monitor and a stop.
 const ocfMode = "ocf"
 
 // AgentProgram is the built-in program that runs an OCF resource agent. Its arguments are the

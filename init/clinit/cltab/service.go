@@ -31,7 +31,8 @@ func NeedsAllVolumes(lines []Line) bool {
 
 // Syntax returns the syntax version that the table needs. It is 1 if the table has the setting "service", an
 // address without its length or interface, or the setting "with" for a local group. Otherwise it is 0. A daemon
-// that reports a lower version would treat a service as a local group, or reject the table.
+// that reports a lower version would treat a service as a local group, or reject the table. A daemon can
+// outlive an upgrade of its package, so each new setting that is unsafe to ignore raises the version.
 func (t *Table) Syntax() int {
 	for _, s := range t.settings {
 		m, ok := parseAddress(s.value)

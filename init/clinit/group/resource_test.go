@@ -176,16 +176,11 @@ func TestBackground(t *testing.T) {
 	}
 }
 
-// TestRecordOfChecks: a daemon from before there were checks finds none among the runs, and today's keeps their results.
+// TestRecordOfChecks: the next daemon keeps their results.
 func TestRecordOfChecks(t *testing.T) {
 	s := newSim(t, watched("end:0s:0"))
 	s.ask("run")
 	s.run(second)
-	text, _ := json.Marshal(s.group)
-	var old struct{ Runs []Run }
-	if err := json.Unmarshal(text, &old); err != nil || len(old.Runs) != 1 || old.Runs[0].Line.Tag != "a" {
-		t.Errorf("an old daemon reads %+v, %v", old, err)
-	}
 	s.reload()
 	s.log = nil
 	s.group.Tick(s.now)

@@ -36,7 +36,7 @@ type Place struct {
 	Cgroup string // the parent directory of the runs' cgroups; empty if sessions are used
 	dir    string // the directory of the pid files and the status files
 	helper string // the helper's program
-	shared bool   // an earlier version may have put runs of another daemon into the same cgroup
+	shared bool   // the saved state names a cgroup that another daemon may use too, so a sweep would kill its services
 
 	// mu guards both maps and pendingStart.canceled. The fields above do not change after Find.
 	//   - A run is in starting from the call of Start until its launch has succeeded or failed.

@@ -11,6 +11,8 @@
 //
 // ENBD is an older network block device, whose configuration had lines of the same form. The parser recognizes its
 // options, and those of nbd-client and nbd-server, so that it can say what to write instead.
+//
+// This package exists for clnbd itself.
 package config
 
 import (

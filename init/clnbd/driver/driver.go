@@ -2,7 +2,7 @@
 
 // Package driver attaches sockets to the kernel's nbd driver as disks, using netlink and sysfs.
 //
-// This package exists for clnbd itself. Other programs should use package clnbd.
+// This package exists for clnbd itself.
 //
 // Callers must guard against two properties of the driver (drivers/block/nbd.c): it does not check
 // the identity of the data, and it accepts a new size under a mounted file system.

@@ -4,7 +4,7 @@
 // connection is passed on. It requests only features that the kernel's driver supports. The
 // protocol is specified in proto.md of the nbd project.
 //
-// This package exists for clnbd itself. Other programs should use package clnbd.
+// This package exists for clnbd itself.
 //
 // An "export" is the protocol's word for a disk that a server offers. In the handshake, the client sends "options",
 // and the server answers each with one or more replies. The transmission of reads and writes follows.

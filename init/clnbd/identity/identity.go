@@ -4,7 +4,7 @@
 // NBD protocol does not identify disks: a different image of the same size goes unnoticed until a
 // mounted file system reads it.
 //
-// This package exists for clnbd itself. Other programs should use package clnbd.
+// This package exists for clnbd itself.
 package identity
 
 import (

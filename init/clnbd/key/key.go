@@ -8,7 +8,7 @@
 //	k, err := key.Load("/etc/clnbd.key")
 //	cipher, err := ktls.Client(ctx, conn, k.Config([]string{"gamma"}))
 //
-// This package exists for clnbd itself. Other programs should use package clnbd.
+// This package exists for clnbd itself.
 package key
 
 import (

@@ -131,7 +131,8 @@ func (g *guest) read(v guestlock.Volume) []string {
 }
 
 // olderHost returns a host with an older o2cb that has run the guest since the record was written, or "". Such a
-// host does not update the record.
+// host did not update the record. Its start is stored on the volume, so it still counts after all hosts were upgraded:
+// a guest that has stayed off since would boot stale disks.
 func (g *guest) olderHost() string {
 	for _, last := range g.older {
 		isLastStart := func(s guestlock.LastStart) bool { return s.Host == last.Host && s.Time.Equal(last.Time) }

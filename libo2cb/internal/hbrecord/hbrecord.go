@@ -12,7 +12,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -54,13 +53,6 @@ func Ended(root string) Store { return Store(rootpath.Join(root, "var/lib/clinit
 // store must not survive a reboot, because a clone of the machine would then mistake the original's heartbeats for
 // its own.
 func Started(root string) Store { return Store(rootpath.Join(root, "run/o2cb-fence/started")) }
-
-// Device is an open disk, together with the root directory of the machine whose records apply to it. It exists to
-// pass that root through admission.Watch, whose released signature has no parameter for it.
-type Device struct {
-	io.ReaderAt
-	Root string
-}
 
 // Save replaces the record of the block's node in a region. To make room, it never removes those of the running regions.
 func (s Store) Save(region string, r Record, running ...cluster.Region) error {

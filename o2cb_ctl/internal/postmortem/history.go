@@ -220,7 +220,7 @@ var (
 )
 
 // Redact returns a message of clinit without the text of its table and without the output of its
-// commands, because both may contain passwords. Older versions log both.
+// commands, because both may contain passwords. Stored logs can have both.
 func Redact(message string) string {
 	if m := cltabFinding().FindStringSubmatch(message); m != nil {
 		switch place, code := m[1], m[2]; {

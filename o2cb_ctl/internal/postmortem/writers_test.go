@@ -111,9 +111,9 @@ func eachLine(t *testing.T, do func(lines []cltab.Line, l cltab.Line)) {
 	}
 }
 
-// releasedOutput is how version 0.4.0 finds the output of a command. Never change it: a node of that version filters
-// the logs of newer nodes when it writes a report. It misses the checks of agents and guests.
-var releasedOutput = regexp.MustCompile(`(?s)^(.*?(?:check:\S+ (?:has failed|has not passed yet|failed)(?: \d+ times)?|` +
+// releasedOutput is how the last release finds the output of a command. A node of that version filters the logs of
+// newer nodes when it writes a report.
+var releasedOutput = regexp.MustCompile(`(?s)^(.*?(?:(?:check:\S+|monitor:\S+|guest-check) (?:has failed|has not passed yet|failed)(?: \d+ times)?|` +
 	`line \S+ (?:failed|ended with status \d+(?: \([^)]*\))?|ends again and again|ended too often[a-z ]*)|` +
 	`the hook for group \S+, \S+: (?:exit status \d+|signal: [a-z ]+|[^:]*)): )(.*)$`)
 
@@ -125,7 +125,6 @@ func TestOutputIsOmitted(t *testing.T) {
 		if l.Agent() != "" { // each has its own description
 			statuses = append(statuses, 2, 3, 4, 5, 6, 7, 8, 9, 99, 190, 191)
 		}
-		missedByRelease := l.Mode == cltab.Check && (l.Agent() != "" || l.GuestAction() != "")
 		for _, status := range statuses {
 			for _, message := range failureMessages(lines, l, status, output) {
 				if !strings.Contains(message, output) {
@@ -134,8 +133,8 @@ func TestOutputIsOmitted(t *testing.T) {
 				quoted++
 				if got := Redact(message); strings.Contains(got, "SECRET") {
 					t.Fatalf("report and history keep the output in %q", got)
-				} else if !missedByRelease && strings.Contains(releasedOutput.ReplaceAllString(message, "$1"), "SECRET") {
-					t.Fatalf("a node of version 0.4.0 keeps the output in %q", message)
+				} else if strings.Contains(releasedOutput.ReplaceAllString(message, "$1"), "SECRET") {
+					t.Fatalf("a node of the last release keeps the output in %q", message)
 				}
 			}
 		}
@@ -150,7 +149,7 @@ func TestReleaseOmitsOutputOfHook(t *testing.T) {
 	for _, format := range logFormats(t, "init/clinit/hook.go", "start", "Warnf") {
 		message := fmt.Sprintf(format, "web", group.Done, "exit status 4: SECRET")
 		if strings.Contains(releasedOutput.ReplaceAllString(message, "$1"), "SECRET") {
-			t.Errorf("a node of version 0.4.0 keeps the output in %q", message)
+			t.Errorf("a node of the last release keeps the output in %q", message)
 		}
 	}
 }

@@ -80,7 +80,7 @@ func isUnread(g clinit.GroupReport) bool {
 }
 
 // readGroupProblems takes the problems from clinit's report. It first marks the groups whose node is silent, because
-// the daemon notices that some seconds later, and an older daemon never does.
+// the daemon notices that some seconds later.
 func (f *facts) readGroupProblems() {
 	r, silent := f.clinit.report, f.status.SilentNodes()
 	if r == nil {

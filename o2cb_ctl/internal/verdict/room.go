@@ -15,7 +15,7 @@ func (f facts) withFullRun(all []Problem) []Problem {
 	const fix = "make room in /run; see df /run and df -i /run"
 	for i, p := range all {
 		// On a full /run, o2cb-fence may be running and unable to write its report. That happens if it has no spare
-		// files there, as in an older version.
+		// files there, because /run was full at its start.
 		if p.Code == problemcode.FenceServiceStopped {
 			all[i].inDoubt = true
 			all[i].Found = "the service o2cb-fence has stopped or cannot write its report, so fencing may not work"

@@ -162,29 +162,6 @@ func TestChangedDisks(t *testing.T) {
 	})
 }
 
-// TestOlderHook has a guest whose keeper is from the last release, before and after its disks were recorded.
-func TestOlderHook(t *testing.T) {
-	rig.Soak(t)
-	p := newChanging(t, virt.Debian12)
-	program := strings.TrimSpace(p.do("readlink -f $(command -v o2cb_ctl)"))
-	p.here.Push(rig.BuildRelease(t, "e525375").Program, program+".old")
-	const renew = "o2cb_ctl libvirt disable && o2cb_ctl libvirt enable"
-	older := strings.ReplaceAll("mv P P.new; cp -p P.old P; "+renew+"; mv P.new P; ", "P", program)
-
-	p.do(older + "rm .o2cb-guests/*/disks; " + snapshot + "one; clinit check | grep -F 'vm1.one, which is neither recorded'")
-	p.keeps(renew+"; clinit check | grep ': ok'", p.restart)
-
-	p.do(older + snapshot + "two")
-	booted.Await(t, p.there, "clinit; clinit check | grep 'an older o2cb on'")
-	p.do("clinit --wait vm1 stop")
-	advice := p.refused("an older o2cb on")
-	p.accept("vm1.qcow2", "vm1.two", advice)
-	p.verifyTop()
-
-	// A user who can change the definition chooses what root opens.
-	p.do("chown nobody " + p.guest.XML + "; clinit check | grep 'an unsafe definition of a guest'")
-}
-
 // TestSlips follows the advice for a deleted overlay, and for a snapshot that prevents a migration.
 func TestSlips(t *testing.T) {
 	rig.Soak(t)
@@ -199,6 +176,9 @@ func TestSlips(t *testing.T) {
 		}
 		p.do(advice[1])
 	}
+	// A user who can change the definition chooses what root opens.
+	p.do("chown nobody " + p.guest.XML + "; clinit check | grep 'an unsafe definition of a guest' && chown root " + p.guest.XML)
+
 	p.do("virsh snapshot-create-as vm1 one --disk-only --atomic; clinit check | grep 'keeps vm1 from migrating'")
 	follow("clinit --wait move vm1 " + p.there.Name())
 	p.do("rm vm1.one")

@@ -145,7 +145,7 @@ func (w *Wait) evacuated(node string) *Result {
 	return r
 }
 
-// reportPolls is how many poll intervals a present node may take to publish its state. An older daemon never does.
+// reportPolls is how many poll intervals a present node may take to publish its state.
 const reportPolls = 10
 
 // returned answers when a node is ready for the groups that its drain has moved. It stores their names in w.Groups.
@@ -160,7 +160,7 @@ func (w *Wait) returned(node string) *Result {
 			return nil
 		}
 		r.Why = "warning: clinit on " + other +
-			" is an older version, and does not report which groups the drain has brought. Use clinit move for them"
+			" has not reported which groups the drain has brought. Use clinit move for them"
 	}
 	w.Groups = nil
 	for _, g := range w.p.Engine.Groups() {

@@ -330,7 +330,7 @@ func (o Offer) String() string { return "node " + o.Node + " does not accept it:
 
 // NoOffer describes a node that has made no offer.
 func NoOffer(node string) string {
-	return "clinit on " + node + " does not know the guest: it is stopped, is an older version, or has a different table"
+	return "clinit on " + node + " does not know the guest: it is stopped, or has a different table"
 }
 
 // skipsCleaning reports whether a group starts without its stop lines. They would shut down a guest that has just arrived.

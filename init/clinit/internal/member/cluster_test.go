@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/o2cb-go/o2cb/init/clinit/board"
 	"github.com/o2cb-go/o2cb/internal/silent"
 	"github.com/o2cb-go/o2cb/libo2dlm"
 )
@@ -120,34 +119,15 @@ func (c *testCluster) runCommand(command func() error, others ...*testNode) (err
 	}
 }
 
-// olderDaemon writes what a daemon of c16a974 writes.
-type olderDaemon struct {
-	c *testCluster
-	*session
-	name string
+// own takes a lease as a program does that is not a daemon: it writes no notes, and sends no notification.
+func (c *testCluster) own(l *libo2dlm.Lease, node string) {
+	c.must(l.Campaign(c.Context(), []byte(node)))
+	c.Cleanup(func() { _ = l.Resign(context.Background()) })
 }
 
-func (c *testCluster) older(name string) *olderDaemon {
-	o := &olderDaemon{c, &session{domain: c.domain()}, name}
-	o.own(o.presence(name))
-	o.ring()
-	return o
-}
-
-func (o *olderDaemon) own(l *libo2dlm.Lease) *libo2dlm.Lease {
-	o.c.must(l.Campaign(o.c.Context(), []byte(o.name)))
-	o.c.Cleanup(func() { _ = l.Resign(context.Background()) })
-	return l
-}
-
-func (o *olderDaemon) ring() { o.say("=news", fmt.Sprint(time.Now().UnixNano())) }
-
-func (o *olderDaemon) say(note, text string) {
-	o.c.must(board.Say(o.c.Context(), o.domain, note, text))
-}
-
-func (o *olderDaemon) hear(note string) string {
-	text, err := board.Hear(o.c.Context(), o.domain, note)
-	o.c.must(err)
-	return text
+// unidentified adds a peer that has its presence under a name, and whose owner record does not identify it.
+func (c *testCluster) unidentified(name string) *session {
+	s := &session{domain: c.domain()}
+	c.own(s.presence(name), name)
+	return s
 }

@@ -133,7 +133,7 @@ func (m *Member) applyNodeCommand(
 	node = m.names.resolve(cmp.Or(node, m.Node))
 	write := func(ctx context.Context, w *board.Wishes) error {
 		err := change(ctx, w, nodeKey(node))
-		// Repeat the command for the node's host name, which is the only name that an older daemon reads.
+		// Repeat the command for the node's host name, which a daemon uses if it started without cluster.conf.
 		for _, host := range m.names.knownNames(node)[1:] {
 			if failed := change(ctx, w, nodeKey(host)); failed != nil && !errors.Is(failed, board.ErrAlone) {
 				return failed
@@ -329,7 +329,7 @@ func (m *Member) ResignOrphans(ctx context.Context, groups []string) error {
 	for _, group := range groups {
 		k := owner.Keeper{Domain: domain, Group: group, Node: m.Node}
 		if name, err := k.Owner(ctx); err == nil && m.names.resolve(name) == m.Node {
-			k.Node = name // an older daemon, which uses the host name, is still exiting
+			k.Node = name // the previous daemon has used the host name, and is still exiting
 		}
 		if err := k.Release(ctx); err != nil {
 			failed = errors.Join(failed, fmt.Errorf("group %s stays with this node: %w", group, err))

@@ -93,8 +93,8 @@ func TestMoveWithoutDaemon(t *testing.T) {
 		t.Errorf("after the refusal: %+v", g)
 	}
 
-	program := &olderDaemon{c, &session{domain: c.domain()}, "b"}
-	program.own(program.lease("g1"))
+	program := &session{domain: c.domain()}
+	c.own(program.lease("g1"), "b")
 	if _, err := a.Move(t.Context(), "g1", "a"); err != nil {
 		t.Errorf("move of a program's group: %v", err)
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/o2cb-go/o2cb/libo2dlm"
 )
 
-// A libvirt guest migrates only to a node whose daemon has offered to take it. An older daemon makes no offer. Each
+// A libvirt guest migrates only to a node whose daemon has offered to take it. Each
 // note begins with the low bytes of a token, so it is valid only as long as the presence or the lease of its writer.
 
 // offerNote names the note in which a node says whether it would take a guest.

@@ -29,7 +29,7 @@ func TestOffers(t *testing.T) {
 	settle(a, b, third)
 	want(decide.Offer{Node: "b"})
 	b.crash()
-	c.older("b")
+	c.unidentified("b") // a new daemon, which has made no offer yet
 	settle(a, third)
 	want()
 }

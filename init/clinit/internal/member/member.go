@@ -19,7 +19,7 @@
 //   - A lease is the cluster-wide lock of a group. The node that holds it is the group's owner or holder. To resign is
 //     to release it. Its token is a number that changes each time the lease is acquired.
 //   - The target is the node to which a group was told to move.
-//   - A peer is the daemon of another node. An older daemon is one of an earlier version.
+//   - A peer is the daemon of another node.
 //   - A suspect is a node that may be dying, because its pulse is missing (holder.go).
 //   - A session lasts from joining the lock domain until losing it.
 //   - A poll is one round of publishing this node's state and reading that of the others.

@@ -64,8 +64,9 @@ func BootID() string {
 	return id
 }
 
-// names translates between the names in cluster.conf and host names. An older daemon uses its host name for its
-// leases, its presence, its node information and its drain, and understands no other.
+// names translates between the names in cluster.conf and host names. A daemon that started before cluster.conf
+// existed uses its host name for its leases, its presence, its node information and its drain. Without the
+// translation it would miss a drain. Drains are also stored under that name.
 //
 // own and host are constant. mu guards cluster and aliases. An alias differs from the name of its node, and is never
 // removed.
@@ -75,7 +76,7 @@ type names struct {
 
 	mu      sync.Mutex
 	cluster cluster.Cluster   // only the names of its nodes
-	aliases map[string]string // the host names that older daemons have used, by node
+	aliases map[string]string // the host names that daemons have used, by node
 }
 
 // update sets the nodes of the cluster.
@@ -139,7 +140,7 @@ func (n *names) learn(name string) {
 	n.aliases[node] = name
 }
 
-// knownNames returns the name of a node, followed by the host name that an older daemon has used for it, if any.
+// knownNames returns the name of a node, followed by the host name that a daemon has used for it, if any.
 func (n *names) knownNames(node string) []string {
 	if n.host != "" && n.host != node && n.resolve(n.host) == node {
 		return []string{node, n.host}

@@ -53,37 +53,40 @@ func TestResolve(t *testing.T) {
 	}
 }
 
-// An older daemon with a long host name is understood, and is spoken to by that name.
-func TestOlderLongName(t *testing.T) {
+// A daemon that uses its long host name is understood, and is spoken to by that name.
+func TestPeerWithLongName(t *testing.T) {
 	c := newCluster(t, "a", "b")
-	a, older := c.join("a", 2), c.older("b.example.com")
-	older.own(older.lease("g0"))
-	older.say(targetNote("g0"), "b.example.com")
-	older.ring()
+	a, b := c.join("a", 2), c.unidentified("b.example.com")
+	c.own(b.lease("g0"), "b.example.com")
+	c.must(board.Say(t.Context(), b.domain, targetNote("g0"), "b.example.com"))
+	c.must(board.Say(t.Context(), b.domain, "=news", "changed"))
 	for range 2 * slowPolls {
 		a.step()
 	}
 	if v := a.View(); v.Groups["g0"].Holder != "b" || v.Groups["g0"].Target != "b" || len(v.Missing()) > 0 {
 		t.Errorf("%+v, missing %q", v.Groups["g0"], v.Missing())
 	}
-	if got, err := a.Move(t.Context(), "g0", "b"); got != "the group is already on that node" || older.hear(targetNote("g0")) != "b.example.com" {
+	if got, err := a.Move(t.Context(), "g0", "b"); got != "the group is already on that node" {
 		t.Errorf("move: %q, %v", got, err)
+	}
+	if got, err := board.Hear(t.Context(), b.domain, targetNote("g0")); got != "b.example.com" {
+		t.Errorf("the target is %q: %v", got, err)
 	}
 	if err := a.Drain(t.Context(), "b", true); !errors.Is(err, board.ErrAlone) {
 		t.Error(err)
 	}
-	wishes := board.Wishes{Domain: older.domain, Dir: t.TempDir(), Node: 1}
+	wishes := board.Wishes{Domain: b.domain, Dir: t.TempDir(), Node: 1}
 	if wish, err := wishes.Look(t.Context(), "=b.example.com"); wish.Level != drainLevel {
-		t.Errorf("the older daemon reads %+v: %v", wish, err)
+		t.Errorf("the peer reads %+v: %v", wish, err)
 	}
 }
 
-// What an older daemon has left under the host name is still this node's: its lease and its drain.
-func TestUpgradeWithLongName(t *testing.T) {
+// What the previous daemon has left under the host name is still this node's: its lease and its drain.
+func TestRestartWithLongName(t *testing.T) {
 	c := newCluster(t, "a", "b")
-	older := c.older("a.example.com")
-	older.own(older.lease("g0"))
-	c.must((&board.Wishes{Domain: older.domain, Dir: t.TempDir()}).Propose(t.Context(), "=a.example.com", drainLevel))
+	previous := c.unidentified("a.example.com")
+	c.own(previous.lease("g0"), "a.example.com")
+	c.must((&board.Wishes{Domain: previous.domain, Dir: t.TempDir()}).Propose(t.Context(), "=a.example.com", drainLevel))
 	a := c.join("a", 1)
 	a.names.host = "a.example.com"
 	if v := a.step(); v.Groups["g0"].Holder != "a" || !v.Drained {

@@ -17,8 +17,7 @@ import (
 	"github.com/o2cb-go/o2cb/libo2dlm"
 )
 
-// The notes of a group: the target of its move, its level and state on its owner, and the details that older daemons
-// do not know.
+// The notes of a group: the target of its move, its level and state on its owner, and the details of that state.
 func targetNote(group string) string { return libo2dlm.Name("m." + group) }
 func stateNote(group string) string  { return libo2dlm.Name("s." + group) }
 func detailNote(group string) string { return libo2dlm.Name("d." + group) }
@@ -205,10 +204,9 @@ func (pl *poller) readStatus(group string) (s groupStatus, err error) {
 // readRemoteStatus adds to g the status that its owner on another node has published.
 func (pl *poller) readRemoteStatus(group string, token libo2dlm.Token, g *Group) error {
 	s, err := pl.readStatus(group)
-	// The detail note proves that the state is from the current owner. An older daemon writes none, so its state is
-	// taken without that proof.
-	if decodeDetail(s.detail, token, g) || !pl.peers[g.Holder].pulses {
-		g.Status = s.state // otherwise the state is still that of the previous owner
+	// The detail note proves that the state is from the current owner, and not from the previous one.
+	if decodeDetail(s.detail, token, g) {
+		g.Status = s.state
 	}
 	return err
 }

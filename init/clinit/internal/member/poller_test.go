@@ -209,11 +209,9 @@ func TestDetails(t *testing.T) {
 		t.Errorf("with the same state: %+v", g)
 	}
 	a.crash()
-	older := c.older("a")
-	older.own(older.lease("g9"))
-	older.say(stateNote("g9"), "more DONE")
-	if g := b.step().Groups["g9"]; g.Status != "more DONE" || g.Trouble != "" || g.Unsteady {
-		t.Errorf("from an older owner: %+v", g)
+	c.own(c.unidentified("a").lease("g9"), "a")
+	if g := b.step().Groups["g9"]; g.Status != "" || g.Trouble != "" {
+		t.Errorf("a new owner has the status of the previous one: %+v", g)
 	}
 }
 
@@ -224,7 +222,7 @@ func TestStateOfDeadOwner(t *testing.T) {
 	a.acquire("g0", running)
 	settle(a, b, third)
 	a.crash()
-	(&olderDaemon{c: c, name: "b"}).own(b.lease("g0"))
+	c.own(b.lease("g0"), "b")
 	if g := third.step().Groups["g0"]; g.Holder != "b" || g.Status != "" {
 		t.Errorf("%+v", g)
 	}
@@ -247,25 +245,21 @@ func FuzzDetail(f *testing.F) {
 	})
 }
 
-// An older daemon takes, frees and asks for a group without a notification.
-func TestBesideOlderDaemon(t *testing.T) {
+// A peer whose owner record does not identify it may take and free a group without a notification.
+func TestBesideUnidentifiedPeer(t *testing.T) {
 	c := newCluster(t, "a", "b")
-	a, older := c.join("a", many), c.older("b")
-	a.acquire("g8", running)
+	b := c.unidentified("b")
+	a := c.join("a", many)
 	settle(a)
-	if got := older.hear(stateNote("g8")); got != "run DONE" {
-		t.Errorf("the older daemon reads %q", got)
-	}
-	lease := older.own(older.lease("g9"))
+	lease := b.lease("g9")
+	c.own(lease, "b")
 	if got := a.step().Groups["g9"].Holder; got != "b" {
 		t.Errorf("holder %q", got)
 	}
 	c.must(lease.Resign(t.Context()))
-	c.must(older.lease("g8").Ask(t.Context()))
 	if got := a.step().Groups["g9"].Holder; got != "" {
 		t.Errorf("holder %q of a free group", got)
 	}
-	c.eventually("the owner is asked", func() bool { return a.group("g8").MoveRequested })
 }
 
 // A view that a caller has does not change.

@@ -39,8 +39,8 @@ func (pl *poller) inScope(scope probeScope) func(node string) bool {
 	}
 	watched := pl.watched()
 	// Watching only a few peers relies on the other daemons. One that is silent or hangs may not watch its own peers,
-	// and an older one notifies no other daemon. In these cases, probe all peers.
-	all := scope >= knownPeers || pl.hasOlderPeer() || len(pl.suspects.all())+len(pl.viewWithoutGroups().Hung) >= watchedPeers
+	// and an unidentified one may not be running at all. In these cases, probe all peers.
+	all := scope >= knownPeers || pl.hasUnidentifiedPeer() || len(pl.suspects.all())+len(pl.viewWithoutGroups().Hung) >= watchedPeers
 	return func(node string) bool {
 		if _, known := pl.peers[node]; !known {
 			return scope == dueAndAbsent || scope == allNodes || pl.unconfirmed[node]

@@ -12,9 +12,9 @@ import (
 )
 
 func TestHung(t *testing.T) {
-	c := newCluster(t, "a", "b", "older")
+	c := newCluster(t, "a", "b", "c")
 	a, b := c.join("a", 0), c.join("b", 0)
-	c.older("older")
+	c.unidentified("c")
 	settle(a, b)
 	var pulses map[string]pulse
 	expect := func(when string, rounds int, want ...string) {

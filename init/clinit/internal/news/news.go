@@ -4,8 +4,7 @@
 // group.
 //
 // The note has a sequence number and the topics of the latest notifications. A reader that has missed more
-// notifications than the note holds has to read everything. Older daemons write any new text into the note and read
-// everything when it changes, so old and new daemons understand each other.
+// notifications than the note holds has to read everything. So does a reader that finds another text in the note.
 //
 // A note is the value block of a cluster-wide lock: a short text that all nodes can read.
 package news
@@ -32,7 +31,7 @@ func TopicOf(name string) Topic { return Topic(crc32.ChecksumIEEE([]byte(name)))
 
 // The note is a mark, the sequence number, and the topics with the latest one first.
 const (
-	mark      = 1 // older daemons write letters and digits
+	mark      = 1 // the first byte, which tells the note from other text
 	headSize  = 1 + 8
 	topicSize = 2
 	maxTopics = (board.MaxNote - headSize) / topicSize
@@ -64,7 +63,7 @@ func extend(note string, names []string) string {
 	return string(block)
 }
 
-// decode parses the note. ok is false if the note is empty, damaged, or from an older daemon.
+// decode parses the note. ok is false if the note is empty or damaged.
 func decode(note string) (sequence uint64, topics []Topic, ok bool) {
 	if len(note) < headSize || len(note) > board.MaxNote || note[0] != mark {
 		return 0, nil, false

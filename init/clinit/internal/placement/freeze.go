@@ -51,7 +51,7 @@ func (p *Placement) PendingFreeze(names, nodes []string) (node string, absent bo
 			continue
 		}
 		absent := !slices.Contains(p.view.Present, node)
-		report := p.view.Reports[node] // an older daemon publishes none, and so never acknowledges
+		report := p.view.Reports[node]
 
 		// The freeze of a node's local groups needs no answer from an absent node.
 		nodeIsFrozen := report != nil && report.Frozen

@@ -14,7 +14,7 @@ import (
 )
 
 // A libvirt guest migrates only to a node that has offered to take it. Each daemon publishes an "offer" for each guest:
-// it either accepts the guest, or says why it does not. So a guest never migrates to a host with an older daemon, or
+// it either accepts the guest, or says why it does not. So a guest never migrates to a host without a daemon, or
 // without the libvirt hook, where nothing would keep it from being booted a second time.
 //
 // This file makes this node's offers, and ranks those of the others. guest.go describes the steps of a migration.

@@ -72,11 +72,11 @@ func (p *Placement) ownObstacle(name string) member.Obstacle {
 	unable := p.whyUnable(name)
 	switch {
 	case unable != "":
-		return member.Obstacle{Code: codeUnable, What: on + unable, Fix: on + "type clstat --why " + name}
+		return member.Obstacle{Code: "node-unable", What: on + unable, Fix: on + "type clstat --why " + name}
 	case p.view.Hazard != "":
 		// The start of a group could crash this node. A group that already runs here stays.
 		return member.Obstacle{
-			Code:    codeUnable,
+			Code:    "node-unable",
 			What:    on + p.view.Hazard,
 			Fix:     "reboot " + p.Node,
 			Certain: !p.view.Groups[name].Owned,
@@ -97,7 +97,7 @@ func (p *Placement) ownObstacle(name string) member.Obstacle {
 			Evicted: true,
 		}
 	case p.shuttingDown:
-		return member.Obstacle{Code: codeStopping, What: "clinit is stopping on " + p.Node, Fix: on + "type clform"}
+		return member.Obstacle{Code: "daemon-stopping", What: "clinit is stopping on " + p.Node, Fix: on + "type clform"}
 	}
 	return p.machineObstacle(name)
 }

@@ -26,7 +26,7 @@ type UnreadyError struct {
 	Unsure  bool // that state is not known yet
 	Absent  bool // a node is missing, whose daemon may be about to join
 
-	Unreported bool // a node has published no report, and so is not known to refuse. An old version never publishes one
+	Unreported bool // a node has published no report, and so is not known to refuse
 }
 
 func (e *UnreadyError) Error() string { return strings.Join(e.Reasons, "\n") }
@@ -134,8 +134,8 @@ func (p *Placement) whyNoStop(name, to string) string {
 	if refusal := p.refusalOn(to, name); refusal.What != "" {
 		return cannotMove(name, to, refusal)
 	}
-	// A different table may not let the node run the group. A daemon of 0.4.0 or earlier never says what its table
-	// allows, and a newer one says it a few polls late.
+	// A different table may not let the node run the group. Its daemon says what the table allows, but a few
+	// polls late.
 	report := p.view.Reports[to]
 	saysWhatItAllows := report != nil && report.Allowed != nil
 	if p.hasOtherTable(to) && !saysWhatItAllows {

@@ -140,7 +140,7 @@ type acknowledgement struct {
 	mark   byte   // the observedMark of the last desired state whose survey has finished
 }
 
-// notObserved is published until this node has surveyed its machine. An older daemon publishes 0.
+// notObserved is published until this node has surveyed its machine. It is not 0, which means that no details have been read.
 const notObserved = 1
 
 // observedMark reduces the serial of a desired state to one byte. Two states most likely get different marks. The

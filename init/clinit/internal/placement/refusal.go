@@ -18,12 +18,6 @@ import (
 // A refusal has the type member.Obstacle, whose zero value means that there is none. But unlike an obstacle (see
 // obstacle.go), a refusal is not shown by clstat, and affects no failover.
 
-// A daemon of 0.4.0 or earlier publishes no refusals. Its obstacles with these codes count as refusals.
-const (
-	codeUnable   = "node-unable"
-	codeStopping = "daemon-stopping"
-)
-
 // nodeRefusal returns why this node would start no group at all.
 func (p *Placement) nodeRefusal() member.Obstacle {
 	on := "on " + p.Node + ", "
@@ -182,11 +176,7 @@ func (p *Placement) singleRefusalOn(node, name string) member.Obstacle {
 	if report.Allowed != nil && !slices.Contains(report.Allowed, name) {
 		return tableObstacle(node, name)
 	}
-	refusal := cmp.Or(report.Refusals[""], report.Refusals[name])
-	if obstacle := report.Obstacles[name]; obstacle.Code == codeUnable || obstacle.Code == codeStopping {
-		return cmp.Or(refusal, obstacle) // the node may run 0.4.0 or earlier
-	}
-	return refusal
+	return cmp.Or(report.Refusals[""], report.Refusals[name])
 }
 
 // failbackRefusal returns why this node could not start all that a pending failback of a group would stop. In a

@@ -278,7 +278,7 @@ func TestGuest(t *testing.T) {
 			w.nodes[1].noHook = true
 			w.install(2, "web:a:run,:once:helper\n")
 			w.pass(t, time.Minute)
-			if err := w.migrate(0, 0, "node2"); err == nil || !strings.Contains(err.Error(), "older version") {
+			if err := w.migrate(0, 0, "node2"); err == nil || !strings.Contains(err.Error(), "does not know the guest") {
 				t.Fatal(err)
 			}
 			w.drain(0, yes)

@@ -113,7 +113,7 @@ func startBars() map[string]startBar {
 			begin: local(group.StopLevel), end: local("run")},
 		"a table without the group": {advice: "clbuild", end: restoreTable,
 			begin: func(a *admin, i int) { a.install(i, regexp.MustCompile(`(?m)^.*g1.*\n`).ReplaceAllString(a.table, "")) }},
-		"an older daemon with another table": {advice: "clbuild", end: restoreTable,
+		"another table that is not reported yet": {advice: "clbuild", end: restoreTable,
 			begin: func(a *admin, i int) {
 				a.omitsAllowed = true
 				a.install(i, regexp.MustCompile(`(?m)^.*g1.*\n`).ReplaceAllString(a.table, ""))

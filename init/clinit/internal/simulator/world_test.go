@@ -134,7 +134,7 @@ type world struct {
 	}
 
 	comparesTables bool // a node learns that another one has a different table
-	omitsAllowed   bool // the report of node1 does not say what its table allows, like that of 0.4.0
+	omitsAllowed   bool // the report of node1 does not say what its table allows yet
 
 	faults  int
 	gap     time.Duration // mean time between two faults

@@ -21,7 +21,6 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/clinit"
 	"github.com/o2cb-go/o2cb/init/hanfs"
-	"github.com/o2cb-go/o2cb/internal/errorlog"
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/libo2cb/stall"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
@@ -173,7 +172,7 @@ Exit status:
 				cancel()
 			}()
 			logf := func(format string, args ...any) { fmt.Fprintf(cmd.ErrOrStderr(), format+"\n", args...) }
-			stall.Watch(errorlog.WithLog(ctx, logf), func(reason string) {
+			stall.Watch(ctx, logf, func(reason string) {
 				if _, err = fmt.Fprintln(cmd.OutOrStdout(), reason); err != nil {
 					cancel()
 				}
