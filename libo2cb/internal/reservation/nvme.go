@@ -4,13 +4,14 @@ package reservation
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"runtime"
 	"unsafe"
 )
 
 // This file sends the NVMe commands for which the kernel's IOC_PR requests do not suffice: reading the keys,
-// checking the capabilities, and removing this machine's key. The other commands are in path.go.
+// checking the capabilities, and changing this machine's key. The other commands are in path.go.
 
 // nvmeRequest is struct nvme_passthru_cmd of include/uapi/linux/nvme_ioctl.h.
 type nvmeRequest struct {
@@ -35,8 +36,16 @@ const (
 	nvmeIdentify       = 0x06
 	nvmeRegister       = 0x0d
 	nvmeReport         = 0x0e
-	nvmeUnregister     = 1 // an action of nvmeRegister
 	nvmeAllRegistrants = 5 // the type "write exclusive, all registrants"
+
+	// The parameter of nvmeRegister is one action, and some options.
+	nvmeAddKey     = 0
+	nvmeRemoveKey  = 1
+	nvmeReplaceKey = 2
+	nvmeIgnoreKey  = 1 << 3  // IEKEY: do not compare the current key
+	nvmePersist    = 3 << 30 // CPTPL: keep the keys over a loss of power
+
+	nvmeCanPersist = 1 << 0 // a bit of RESCAP
 
 	nvmeStatusMask    = 0x7ff
 	nvmeInvalidOpcode = 0x01
@@ -48,14 +57,14 @@ const (
 
 // nvmeCommand sends a command. The opcode decides whether it sends data or fills it.
 func nvmeCommand(fd int, request uintptr, opcode uint8, data []byte, words [6]uint32) error {
-	namespace, err := ioctl(fd, iocNVMeID, nil)
+	id, err := ioctl(fd, iocNVMeID, nil)
 	if err != nil {
 		return err
 	}
 	var pin runtime.Pinner // the request holds the address as a number
 	pin.Pin(&data[0])
 	defer pin.Unpin()
-	status, err := ioctl(fd, request, unsafe.Pointer(&nvmeRequest{opcode: opcode, namespace: uint32(namespace),
+	status, err := ioctl(fd, request, unsafe.Pointer(&nvmeRequest{opcode: opcode, namespace: uint32(id),
 		data: uint64(uintptr(unsafe.Pointer(&data[0]))), dataLength: uint32(len(data)), words: words}))
 	switch {
 	case err != nil:
@@ -70,12 +79,44 @@ func nvmeCommand(fd int, request uintptr, opcode uint8, data []byte, words [6]ui
 	return nil
 }
 
-// unregisterNVMe removes this machine's registration. IOC_PR cannot do that: it only replaces the key with 0, and
+// namespace sends commands to an open NVMe device, as [nvmeCommand] does.
+type namespace func(request uintptr, opcode uint8, data []byte, words [6]uint32) error
+
+// register sets this machine's key, and replaces any previous key.
+func (n namespace) register(key uint64) error {
+	err := n.storeKey(nvmeAddKey|nvmeIgnoreKey, 0, key)
+	if errors.Is(err, ErrConflict) { // this machine has another key
+		err = n.storeKey(nvmeReplaceKey|nvmeIgnoreKey, key, key)
+	}
+	return err
+}
+
+// replace changes this machine's key from old to key. It fails with ErrConflict if the machine has another key.
+func (n namespace) replace(old, key uint64) error { return n.storeKey(nvmeReplaceKey, old, key) }
+
+// storeKey asks the disk to keep the key over a loss of power only if it can do that. IOC_PR always asks for it, and
+// SPDK's target then refuses the registration. Such a disk can still fence: the nodes register again after a loss.
+func (n namespace) storeKey(parameter uint32, old, key uint64) error {
+	capabilities, err := n.capabilities()
+	if err != nil {
+		return err
+	}
+	if capabilities&nvmeCanPersist != 0 {
+		parameter |= nvmePersist
+	}
+	return n.changeKey(parameter, old, key)
+}
+
+// unregister removes this machine's registration. IOC_PR cannot do that: it only replaces the key with 0, and
 // the machine can still write.
-func unregisterNVMe(fd int, key uint64) error {
-	keys := make([]byte, 16) // the current one, and a new one that is not used
-	binary.LittleEndian.PutUint64(keys, key)
-	return nvmeCommand(fd, iocNVMeIO, nvmeRegister, keys, [6]uint32{nvmeUnregister})
+func (n namespace) unregister(key uint64) error { return n.changeKey(nvmeRemoveKey, key, 0) }
+
+// changeKey sends the command Reservation Register.
+func (n namespace) changeKey(parameter uint32, old, key uint64) error {
+	keys := make([]byte, 16)
+	binary.LittleEndian.PutUint64(keys, old)
+	binary.LittleEndian.PutUint64(keys[8:], key)
+	return n(iocNVMeIO, nvmeRegister, keys, [6]uint32{parameter})
 }
 
 // readNVMe reads the reservation and the keys. It tries both forms of the report, because a disk accepts only the
@@ -118,17 +159,23 @@ func parseNVMe(report []byte, extended bool) (State, error) {
 	return state, nil
 }
 
-// checkNVMe fails unless the namespace supports the required type of reservation.
-func checkNVMe(fd int) error {
-	const capabilities = 31 // RESCAP in the answer to Identify Namespace
+// capabilities returns the field RESCAP of the answer to Identify Namespace.
+func (n namespace) capabilities() (byte, error) {
+	const offset = 31
 	answer := make([]byte, nvmePage)
-	err := nvmeCommand(fd, iocNVMeAdmin, nvmeIdentify, answer, [6]uint32{})
+	err := n(iocNVMeAdmin, nvmeIdentify, answer, [6]uint32{})
+	return answer[offset], err
+}
+
+// check fails unless the namespace supports the required type of reservation.
+func (n namespace) check() error {
+	capabilities, err := n.capabilities()
 	switch {
 	case err != nil:
 		return err
-	case answer[capabilities] == 0:
+	case capabilities == 0:
 		return fmt.Errorf("the disk has %w", ErrUnsupported)
-	case answer[capabilities]&(1<<nvmeAllRegistrants) == 0:
+	case capabilities&(1<<nvmeAllRegistrants) == 0:
 		return errNoType
 	}
 	return nil
