@@ -63,6 +63,23 @@ func TestInactiveVolume(t *testing.T) {
 	})
 }
 
+// node1 works on sda2, and a killed start leaves its heartbeat on sda1. node0 activates sda2 shortly before that expires.
+func TestVolumeActivatedLate(t *testing.T) {
+	simulate(t, 5, func(w *world, _ int) {
+		w.build(2, false, "sda1", "sda2")
+		w.nodes[0].inactive = "sda2"
+		w.start(func(n *node) []string { return []string{"sda1", "sda2"}[n.number:][:1] })
+		a, b := w.nodes[0].boot, w.nodes[1].boot
+		time.Sleep(w.between(0, 15*time.Second))
+		b.check(b.startRegion("sda1"))
+		b.stopRegion("sda1", false)
+		time.Sleep(deadTime - 8*time.Second)
+		w.do(func() { a.inactive = "" })
+		time.Sleep(deadTime)
+		w.expectUnharmed()
+	})
+}
+
 // sda1 is a suspended logical volume on node1, which keeps writing heartbeats to sda2.
 func TestSuspendedVolume(t *testing.T) {
 	simulate(t, 1, func(w *world, _ int) {

@@ -307,6 +307,7 @@ func (p path) withKey(key uint64, do func()) error {
 func (p path) Paths() []string                             { return []string{"path"} }
 func (p path) Check() error                                { return nil }
 func (p path) AddPaths(uint64, []string) ([]string, error) { return p.Paths(), nil }
+func (p path) TellMultipathd(uint64) error                 { return nil }
 func (p path) Holds(key uint64) bool                       { return p.withKey(key, func() {}) == nil }
 func (p path) Reserve(key uint64) error                    { return p.withKey(key, func() { p.disk.reserved = true }) }
 func (p path) Unregister(key uint64)                       { _ = p.withKey(key, func() { p.disk.unregister(p.session) }) }

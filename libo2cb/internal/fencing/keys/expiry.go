@@ -182,7 +182,10 @@ func (t *silenceTracker) otherVolumes(c *cluster.Cluster) (devices []string) {
 
 // watchOtherVolumes starts or continues to read the heartbeats on the disk's other volumes.
 func (t *silenceTracker) watchOtherVolumes() {
-	t.Include(t.diskID, t.otherVolumes(t.Online()))
+	// A logical volume may just have been activated. Its heartbeats show only after some seconds, so it must be watched
+	// at once. Otherwise a node that writes only there could lose its key.
+	t.volumes = sortedUnique(slices.Concat(t.volumes, t.disk.Contents()))
+	t.Include(t.disk.ID, t.otherVolumes(t.Online()))
 	if t.othersWatchedSince.IsZero() {
 		t.othersWatchedSince = t.readAt
 	}
@@ -190,7 +193,7 @@ func (t *silenceTracker) watchOtherVolumes() {
 
 // ignoreOtherVolumes stops reading the heartbeats on the disk's other volumes.
 func (t *silenceTracker) ignoreOtherVolumes() {
-	t.Include(t.diskID, nil)
+	t.Include(t.disk.ID, nil)
 	t.othersWatchedSince = time.Time{}
 }
 

@@ -3,11 +3,13 @@
 package keys
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/watch"
 )
 
 // This file keeps this node's key valid on all paths to a disk. A disk can list a key and still refuse some writes of
@@ -70,6 +72,29 @@ func (g *guard) addPaths(r *record) error {
 		return &pathError{fmt.Errorf("%d of its %d paths cannot be reached", missing, len(g.disk.Paths()))}
 	}
 	return nil
+}
+
+// updateMultipathd gives multipathd each key that this node has on a disk, and retries until the daemon accepts it or ctx
+// ends. The daemon may have been busy or stopped during the registration. It would then remove the key from a path that
+// fails and returns. This has its own goroutine, because a daemon that hangs must not delay a fence.
+func (s *Service) updateMultipathd(ctx context.Context, id string) {
+	var accepted key
+	for range s.Every(ctx, watch.CalmPause) {
+		s.mu.Lock()
+		disk, found := s.storage.disk(id)
+		state := s.states[id]
+		s.mu.Unlock()
+		// On a returning path, a key that the disk no longer has could undo a fence.
+		isOnDisk := slices.Contains(state.keys, state.own)
+		if !found || !isOnDisk || state.own == accepted {
+			continue
+		}
+		if err := disk.TellMultipathd(uint64(state.own)); err != nil {
+			_ = s.Sleep(ctx, retryTime)
+			continue
+		}
+		accepted = state.own
+	}
 }
 
 // missingPaths returns the paths to a disk on which the key of a record is not registered.

@@ -61,7 +61,10 @@ func (s *Service) Follow(ctx context.Context, set *settings.Settings) {
 	s.settings = set
 	s.storage = found
 	ids := slices.Collect(maps.Keys(found.devices))
-	unused := s.guards.Match(ctx, ids, s.guardDisk)
+	unused := s.guards.Match(ctx, ids, func(ctx context.Context, id string) {
+		go s.updateMultipathd(ctx, id)
+		s.guardDisk(ctx, id)
+	})
 	for _, id := range unused {
 		delete(s.states, id)
 		s.Include(id, nil) // stop watching the disk's other volumes
@@ -139,9 +142,9 @@ func (s *Service) saveState(ctx context.Context, report Report, f facts, tracker
 	case Protected:
 		state.protectedUnlessFailed = true
 	case Failed:
-		state.protectedUnlessFailed = s.states[tracker.diskID].protectedUnlessFailed
+		state.protectedUnlessFailed = s.states[tracker.disk.ID].protectedUnlessFailed
 	}
 	if ctx.Err() == nil {
-		s.states[tracker.diskID] = state
+		s.states[tracker.disk.ID] = state
 	}
 }

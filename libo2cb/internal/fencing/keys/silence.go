@@ -31,7 +31,7 @@ const bootTime = 5 * time.Second
 // silenceTracker follows the nodes that have keys on one disk. It is not safe for concurrent use.
 type silenceTracker struct {
 	*watch.Watcher
-	diskID  string
+	disk    host.Disk
 	volumes []string // all devices on the disk
 
 	// slotMap has the nodes with a journal on a volume that is about to be mounted. The caller may set it.
@@ -63,7 +63,7 @@ type blockID struct {
 func newSilenceTracker(w *watch.Watcher, disk host.Disk) *silenceTracker {
 	return &silenceTracker{
 		Watcher:      w,
-		diskID:       disk.ID,
+		disk:         disk,
 		volumes:      disk.Contents(),
 		absentAt:     map[key]time.Time{},
 		presentAt:    map[key]time.Time{},

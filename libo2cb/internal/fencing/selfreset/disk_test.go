@@ -27,6 +27,8 @@ type disk struct {
 	state reservation.State
 }
 
+func (*disk) TellMultipathd(uint64) error { return nil }
+
 func (*disk) Paths() []string    { return nil }
 func (*disk) Contents() []string { return nil }
 func (*disk) Check() error       { return nil }

@@ -140,6 +140,8 @@ type pairDisk struct {
 	pair *pair
 }
 
+func (pairDisk) TellMultipathd(uint64) error { return nil }
+
 func (pairDisk) Paths() []string     { return nil }
 func (pairDisk) Contents() []string  { return []string{"sda"} }
 func (pairDisk) Check() error        { return reservation.ErrUnsupported }
