@@ -63,8 +63,7 @@
 //   - The disk of a lone node hangs for the dead time, and another node starts. The first one
 //     keeps its locks until it is reset.
 //   - A machine is paused for longer than the dead time, and then resumed. The program is
-//     not told. The service o2cb-fence resets the node a moment later if it shares a mounted
-//     volume with another node, or if storage fencing is on. Otherwise it may keep running.
+//     not told. The service o2cb-fence resets the node a moment later.
 //   - A node has a local heartbeat and the C ocfs2_hb_ctl of ocfs2-tools, which stops the
 //     heartbeat at the last unmount even if locks are held. Other nodes get them two seconds
 //     later. Keep a heartbeat running there, or watch [Domain.Lost]. The ocfs2_hb_ctl of this

@@ -393,7 +393,7 @@ func (v openVolume) Heartbeats(int) ([]volume.Slot, error) {
 		time.Sleep(delay)
 	}
 	v.io(v.disk)
-	return get(v.w, func() []volume.Slot { return slices.Collect(maps.Values(v.blocks)) }), nil
+	return get(v.w, func() []volume.Slot { return slices.Collect(maps.Values(v.blocksFor(v.number))) }), nil
 }
 
 func (v openVolume) Slots(node int) (nodes []int, slot int, replays uint32, err error) {

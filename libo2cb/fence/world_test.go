@@ -108,6 +108,19 @@ type ocfs2 struct {
 	slots        [maxNodes]*boot
 	replays      [maxNodes]uint32
 	writeDelay   time.Duration // of the next note
+
+	// atSplit has the blocks from the moment at which a mirror has split. It is nil without a split.
+	atSplit map[int]volume.Slot
+}
+
+// blocksFor returns the heartbeat blocks that a node reads. After a split, each node sees only its own writes.
+func (v *ocfs2) blocksFor(node int) map[int]volume.Slot {
+	if v.atSplit == nil {
+		return v.blocks
+	}
+	blocks := maps.Clone(v.atSplit)
+	blocks[node] = v.blocks[node]
+	return blocks
 }
 
 func TestMain(m *testing.M) {
@@ -322,6 +335,9 @@ func (w *world) checkStart(b *boot, v *ocfs2) {
 		if n != b.node && n.boot.mayReturn(v) && !b.live(n.number) {
 			w.violation("%s would form a lock domain without %s", b.name, n.name)
 		}
+		if n != b.node && n.boot.regions[v.device] != nil && time.Since(v.written[n.number]) >= deadTime {
+			n.boot.expired = true
+		}
 	}
 }
 
@@ -368,6 +384,9 @@ func (w *world) checkPowerOff(by *process, n *node) {
 func (w *world) checkReset(b *boot, why string) {
 	hung := logtext.Sentence(logtext.DeclaredDead.With(logtext.HeartbeatHung)).Parse(why)
 	if hung != nil && time.Since(w.volumes[hung[0]].written[b.number]) >= deadTime {
+		return
+	}
+	if b.expired && logtext.Sentence(logtext.DeclaredDead.With(logtext.FenceNotice)).Parse(why) != nil {
 		return
 	}
 	if !b.declaredDead && (!b.mayReset || logtext.DeclaredDead.Matches(why)) {

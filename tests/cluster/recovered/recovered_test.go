@@ -75,8 +75,26 @@ func TestReset(t *testing.T) {
 		rig.Hasten(victim)
 	}
 
+	// A node that uses only locks has no journal. The survivor has to tell it.
+	victim.MustRun("o2cb_ctl", "heartbeat", "start", c.Disk(0))
+	holder := victim.Start(lab.Command{Args: []string{"o2cb_ctl", "lock", rig.Name, "job", "--", "sh", "-c", "echo held; exec sleep 999"}})
+	holder.WaitLine("held")
+	awaitWatch(t, victim)
+	resume := victim.Freeze()
+	survivor.MustRun("o2cb_ctl", "lock", rig.Name, "job", "true")
+	victim.ExpectOff()
+	resume()
+	select {
+	case <-victim.Off():
+	case <-time.After(time.Minute):
+		t.Fatal("the resumed node still runs, and holds a lock that another node has taken")
+	}
+	victim.Boot()
+	victim.MustRun("o2cb_ctl", "online")
+	rig.Hasten(victim)
+
 	victim.MustShell("o2cb_ctl configure --no-start --if-declared-dead=warn")
-	resume := pause(0)
+	resume = pause(0)
 	survivor.PowerOff() // the resumed node could crash it
 	resume()
 	rig.Await(t, victim, "the node only warns", "o2cb_ctl fence | grep 'replayed its journal'", "o2cb_ctl fence")

@@ -21,8 +21,8 @@ import (
 //
 // So the starting node sends a notice: a network message with a list of 64-bit values (notice.go). There are two kinds:
 //
-//   - A notice of a fence has the plain generation of a heartbeat. The node that runs this heartbeat resets itself
-//     unconditionally.
+//   - A notice of a fence or a death has the plain generation of a heartbeat. The node that runs this heartbeat resets
+//     itself.
 //   - A notice of expiry, which this file implements, has a digest of the heartbeat block that has expired. That block
 //     may be a snapshot's copy of a healthy heartbeat. Therefore the receiver resets only if this very heartbeat has hung.
 
@@ -39,7 +39,7 @@ func NotifyExpired(ctx context.Context, m host.Machine, c *cluster.Cluster, regi
 }
 
 // expiryValue returns the value by which a notice of expiry names one write of a heartbeat. It must hide the generation,
-// or the receiver would take the message for a notice of a fence, and reset unconditionally.
+// or the receiver would take the message for a notice of a fence, and reset at once.
 //
 // Versions up to 0.2.0 ignore the value. Later ones compute it too, so the formula never changes.
 func expiryValue(region string, generation, sequence uint64) uint64 {

@@ -26,7 +26,7 @@ import (
 // made from a generation, the random number that the kernel has chosen for one of the receiver's heartbeats:
 //
 //	value                    the receiver resets if
-//	the generation           it runs that heartbeat
+//	the generation           it runs that heartbeat, and does not win a split of the storage (winsSplit)
 //	the generation XOR key   it runs that heartbeat on the disk of that reservation key (NotifyRevoked)
 //	a digest of the block    that heartbeat has hung for the dead time (NotifyExpired)
 //
@@ -113,7 +113,7 @@ func (s *Service) handleNotice(message []byte) {
 			s.declaredDead(logtext.HeartbeatHung.With(device, host.Name(s.Online(), sender)))
 		}
 		// The notices for an earlier boot continue until this boot writes a heartbeat. They must not reset it.
-		if slices.Contains(own, value) {
+		if slices.Contains(own, value) && !s.winsSplit(sender) {
 			s.declaredDead(s.noticeEvidence(sender))
 		}
 	}

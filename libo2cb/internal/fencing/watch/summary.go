@@ -35,7 +35,7 @@ func (v *View) Heartbeats(now time.Time) (beating, late map[string][]int) {
 			switch {
 			case missed < lateBeats:
 				beating[id.Name] = append(beating[id.Name], node)
-			case !v.recoveryHasBegun(missed):
+			case !v.RecoveryHasBegun(missed):
 				late[id.Name] = append(late[id.Name], node)
 			}
 		}
@@ -47,7 +47,7 @@ func (v *View) Heartbeats(now time.Time) (beating, late map[string][]int) {
 func (v *View) Established() (nodes []int) {
 	for _, r := range v.Running {
 		for node, b := range r.Blocks {
-			isAlive := b.Beating() && !v.recoveryHasBegun(r.BeatsSince(b.Changed))
+			isAlive := b.Beating() && !v.RecoveryHasBegun(r.BeatsSince(b.Changed))
 			if isAlive && r.Ended.Sub(b.Started) >= connectTime {
 				nodes = append(nodes, node)
 			}

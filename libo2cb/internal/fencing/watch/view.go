@@ -43,6 +43,10 @@ type View struct {
 	// [Watcher.Include] needs, and their keys have no Name.
 	Regions map[cluster.Region]*Region
 
+	// Dead has the nodes that this node's kernel has declared dead for their silence, until they are back. Package
+	// selfreset finds them.
+	Dead map[int]bool
+
 	Answered map[int]time.Time // when each node last answered a ping
 	// Pings were sent without a gap from FirstPing to LastPing.
 	FirstPing, LastPing time.Time
@@ -171,9 +175,9 @@ func isNewer(a, b liveness.Block, margin time.Duration) bool {
 // Threshold is the number of heartbeats that a node has to miss before the kernel declares it dead.
 func (v *View) Threshold() int { return v.Cluster.Timing.DeadThreshold }
 
-// recoveryHasBegun reports whether the kernel has certainly given up a heartbeat that was missed so many times. That begins
+// RecoveryHasBegun reports whether the kernel has certainly given up a heartbeat that was missed so many times. That begins
 // the node's recovery, unless the node is alive in another region.
-func (v *View) recoveryHasBegun(missed int) bool { return missed > v.Threshold()+recoveryBeats }
+func (v *View) RecoveryHasBegun(missed int) bool { return missed > v.Threshold()+recoveryBeats }
 
 // Overdue returns the nodes that have missed five heartbeats in a region, until the kernel's recovery is certain
 // to have begun. Locks and volumes can block during that time.
@@ -185,7 +189,7 @@ func (v *View) missing(beats int) []int {
 	for _, r := range v.Running {
 		for node, b := range r.Blocks {
 			missed := r.BeatsSince(b.Changed)
-			if b.Beating() && missed >= beats && !v.recoveryHasBegun(missed) {
+			if b.Beating() && missed >= beats && !v.RecoveryHasBegun(missed) {
 				nodes = append(nodes, node)
 			}
 		}
@@ -202,7 +206,7 @@ func (v *View) Unrecovered() []int {
 	var nodes []int
 	for _, r := range v.Running {
 		for node, old := range r.Blocks {
-			abandoned := old.Beating() && v.recoveryHasBegun(r.BeatsSince(old.Changed))
+			abandoned := old.Beating() && v.RecoveryHasBegun(r.BeatsSince(old.Changed))
 			if abandoned && v.returnedBeforeExpiry(node, old.Changed) {
 				nodes = append(nodes, node)
 			}
