@@ -119,7 +119,7 @@ func (d draw) mayKeepOnlyPrivate() bool {
 	}
 	stops := func(volume string) bool {
 		if d.begins("beating:" + volume) {
-			return d.count("stop-heartbeat", volume) > 0
+			return d.count("stop-heartbeat", volume)+d.count("hb-ctl", volume) > 0
 		}
 		return d.count("umount", volume) > 0 || d.has("stop-ocfs2")
 	}
@@ -151,7 +151,7 @@ var states = []string{
 }
 
 var verbs = []string{
-	"mount", "mount", "umount", "umount", "start-heartbeat", "stop-heartbeat", "online", "force", "force",
+	"mount", "mount", "umount", "umount", "start-heartbeat", "stop-heartbeat", "hb-ctl", "online", "force", "force",
 	"start-ocfs2", "stop-ocfs2", "start-clinit", "stop-clinit",
 }
 
@@ -167,7 +167,7 @@ func drawAtRandom(random *rand.Rand) draw {
 			if i > 0 {
 				s.at = between(0, 8)
 			}
-			if strings.Contains(commands[s.verb], "VOLUME") {
+			if strings.Contains(commands[s.verb], "VOLUME") || strings.Contains(commands[s.verb], "UUID") {
 				s.argument = volumes[random.IntN(len(volumes))]
 			}
 			if s.verb != "stop-clinit" && random.IntN(6) == 0 {

@@ -51,6 +51,7 @@ func TestFixed(t *testing.T) {
 	var all []namedDraw
 	for _, fixed := range [][2]string{
 		{"stop-during-mount", " | 0 mount:a | 5 stop-heartbeat:a"},
+		{"hb-ctl-during-mount", " | 0 mount:a | 5 hb-ctl:a"},
 		{"force-during-mount", " | 0 mount:a | 5 force"},
 		{"join-during-force", "mounted:p mounted:a | 0 force | 11 join"},
 		{"join-during-global-force", "global mounted:a | 0 force | 2 join"},

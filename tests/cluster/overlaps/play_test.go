@@ -19,12 +19,13 @@ import (
 	"github.com/o2cb-go/o2cb/tests/harness/rig"
 )
 
-// commands are the steps that end by themselves. /disk/VOLUME is a link to the volume's disk.
+// commands are the steps that end by themselves. /disk/VOLUME is a link to the volume's disk, and UUID is its UUID.
 var commands = map[string]string{
 	"mount":           "mount /VOLUME",
 	"umount":          "umount /VOLUME",
 	"start-heartbeat": "o2cb_ctl heartbeat start /disk/VOLUME",
 	"stop-heartbeat":  "o2cb_ctl heartbeat stop /disk/VOLUME",
+	"hb-ctl":          "ocfs2_hb_ctl -K -u UUID", // the command line of the kernel, typed by hand
 	"online":          "o2cb_ctl online",
 	"force":           "o2cb_ctl offline --force --yes",
 	"start-ocfs2":     "/etc/init.d/ocfs2 start",
@@ -41,6 +42,7 @@ type game struct {
 	cluster     *lab.Cluster
 	node, other *lab.Node
 	began       time.Time
+	uuids       map[string]string // by volume
 
 	holder, watcher *lab.Process
 
@@ -52,7 +54,7 @@ type game struct {
 func play(t *testing.T, d draw) {
 	t.Logf("draw: %s", d)
 	c := lab.Start(t, lab.Nodes(2), lab.Disk(sharedA, "64M"), lab.Disk(sharedB, "64M"), lab.Disk(private, "64M"))
-	g := &game{T: t, draw: d, cluster: c, node: c.Node(0), other: c.Node(1)}
+	g := &game{T: t, draw: d, cluster: c, node: c.Node(0), other: c.Node(1), uuids: map[string]string{}}
 	defer func() {
 		if t.Failed() {
 			t.Logf("to repeat it: go -C tests test -v ./cluster/overlaps -run TestOneDraw -draw '%s'", d)
@@ -85,6 +87,7 @@ func (g *game) install() {
 	for i, volume := range volumes {
 		disk := g.cluster.Disk(i)
 		g.other.MustShell(mkfs + " " + disk + " </dev/null")
+		g.uuids[volume] = strings.TrimSpace(g.other.MustRun("tunefs.ocfs2", "-Q", "%U", disk).Stdout)
 		script += fmt.Sprintf("mkdir /%s; ln -s %s /disk/%[1]s; echo %[2]s /%[1]s ocfs2 _netdev 0 0 >>/etc/fstab\n", volume, disk)
 	}
 	if g.begins("global") {
@@ -215,7 +218,8 @@ func (g *game) run(s step) {
 		g.Errorf("the step %q has an unknown verb", s)
 		return
 	}
-	p := g.launch(lab.Command{Args: strings.Fields(strings.ReplaceAll(command, "VOLUME", s.argument))})
+	command = strings.NewReplacer("VOLUME", s.argument, "UUID", g.uuids[s.argument]).Replace(command)
+	p := g.launch(lab.Command{Args: strings.Fields(command)})
 	if p == nil {
 		return
 	}
