@@ -51,6 +51,8 @@ func signalAll(ctx context.Context, targets []user, find finder, sig unix.Signal
 		if err != nil && !errors.Is(err, os.ErrProcessDone) {
 			return fmt.Errorf("send %s to process %d (%s): %w", unix.SignalName(sig), u.pid, u.command, err)
 		}
+		// A process that was stopped, as with Ctrl-Z, handles SIGTERM only when it continues.
+		_ = processes[u.pid].Signal(unix.SIGCONT)
 	}
 	return nil
 }
