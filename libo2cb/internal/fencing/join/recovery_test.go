@@ -105,6 +105,31 @@ func TestRecoveryIsAwaited(t *testing.T) {
 	}
 }
 
+// A disk that never comes must not hide one that comes late.
+func TestLateDiskBesideAbsentOne(t *testing.T) {
+	play(t, "absent", func(t *testing.T, m *machine) {
+		r := m.crash()
+		find := r.Find
+		r.Find = func() ([]Traces, bool) {
+			crashes, _ := find()
+			return crashes, false
+		}
+		m.do(func() {
+			m.sda.writes(2, 80)
+			m.sdb.writes(2, 80)
+			m.sdb.err = unix.ENOENT
+			m.at(3, func() {
+				m.sdb.err = nil
+				m.sda.mounted = []int{other}
+			})
+			m.recoverAt(30)
+		})
+		if err := r.BeforeStart(t.Context(), slowCheck(nil), pass); err != nil || m.second() != 30 {
+			t.Errorf("the wait ends in second %d, and the recovery in second 30; the error is %v", m.second(), err)
+		}
+	})
+}
+
 func slowCheck(result error) func() error {
 	return func() error {
 		time.Sleep(1100 * time.Millisecond) // between two readings
