@@ -67,6 +67,26 @@ func TestLateMountAfterAbortedStarts(t *testing.T) {
 	})
 }
 
+// An attempt can hang because of another node. The disk has answered by then.
+func TestAttemptIsAnnounced(t *testing.T) {
+	disk := newImage(t)
+	disk.setMounted(true)
+	w := newWaiter(t, disk.Name())
+	claim, err := w.point.Claim()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer claim.Close()
+	var event string
+	err = w.wait(t.Context(), func(context.Context, []fstab.Line, fstab.Line) error {
+		event = w.point.WaitsFor().Event
+		return nil
+	})
+	if err != nil || !strings.HasPrefix(event, "attempt 1 of") {
+		t.Errorf("during the attempt, the mount waits until %q; the error is %v", event, err)
+	}
+}
+
 // newWaiter returns the late mount of a device, on a node that is online and has no heartbeat yet.
 func newWaiter(t *testing.T, device string) *waiter {
 	files := fixture.Online()
