@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/o2cb-go/o2cb/internal/hypervisor"
 	"github.com/o2cb-go/o2cb/internal/logtext"
 	"github.com/o2cb-go/o2cb/internal/problemcode"
 	"github.com/o2cb-go/o2cb/libo2cb"
@@ -45,7 +46,7 @@ func (e *examination) fencing(context.Context) []Result {
 	}
 	results = append(results, storageFencing(f)...)
 	results = append(results, stoppedService(e.status)...)
-	// A disk is exposed if storage fencing is off and no reservation protects
+	// A disk is exposed if the setting is not true and no reservation protects
 	// it. storageFencing has reported the disks with problems.
 	var protected []string
 	var exposed []fence.Disk
@@ -73,9 +74,9 @@ func (e *examination) withoutStorageFencing(disks []fence.Disk) []Result {
 	if len(disks) == 0 {
 		return nil
 	}
-	if !e.isVirtual() {
+	if !hypervisor.IsGuest(e.root) {
 		return []Result{passed(fencingCheck,
-			"storage fencing is off; a node that loses the disk resets itself. Do not suspend this machine")}
+			"storage fencing does not protect all disks; a node that loses the disk resets itself. Do not suspend this machine")}
 	}
 	var results []Result
 	for _, d := range disks {
@@ -88,9 +89,17 @@ func (e *examination) withoutStorageFencing(disks []fence.Disk) []Result {
 				e.status.Cluster.Timing.DeadTimeS, d.Name),
 			Fix: "on every node, type: o2cb_ctl configure --storage-fencing",
 		}
-		if d.State == fence.Unsupported {
+		const beforePause = "unmount the volumes and type o2cb_ctl offline before a pause or a snapshot with memory"
+		switch {
+		case d.State == fence.Unsupported:
 			r.Found += "; storage fencing is not possible: " + d.Problem
-			r.Fix = "unmount the volumes and type o2cb_ctl offline before a pause or a snapshot with memory, or use a disk with persistent reservations, such as iSCSI"
+			r.Fix = beforePause + ", or use a disk with persistent reservations, such as iSCSI"
+		case d.State == fence.Waiting && len(d.Missing) > 0:
+			r.Found += "; storage fencing waits for the key of " + strings.Join(d.Missing, ", ")
+			r.Fix = "install this version there, and mount the volume; " + settings.StorageFencing + " must not be false there"
+		case d.State == fence.Off && d.Problem != "":
+			r.Found += "; storage fencing leaves it out, because " + d.Problem
+			r.Fix = beforePause + "; or, if that cannot happen here, type on every node: o2cb_ctl configure --storage-fencing"
 		}
 		results = append(results, r)
 	}
@@ -126,8 +135,8 @@ func declaredDead(f fence.Report) []Result {
 	}}
 }
 
-// storageFencing returns the problems of storage fencing in a cluster that is online. While the setting
-// is off, only a disk that is reserved can have one.
+// storageFencing returns the problems of storage fencing in a cluster that is online. Unless the setting
+// is true, only a disk that is reserved can have one.
 func storageFencing(f fence.Report) []Result {
 	if f.StorageFencing && !f.Running {
 		return []Result{{

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/o2cb-go/o2cb/internal/hypervisor"
 	"github.com/o2cb-go/o2cb/internal/problemcode"
 	"github.com/o2cb-go/o2cb/libo2cb/fence"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
@@ -68,7 +69,7 @@ func (e *examination) watchdog(context.Context) []Result {
 		}
 		results = append(results, passed(fencingCheck, found))
 	}
-	if e.isVirtual() {
+	if hypervisor.IsGuest(e.root) {
 		results = append(results, Result{
 			Check: fencingCheck,
 			State: Warning,

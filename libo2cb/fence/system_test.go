@@ -325,6 +325,8 @@ func (p path) Renew(key uint64) error {
 	})
 }
 
+func (path) Risk() error { return nil }
+
 func (p path) Contents() []string {
 	return get(p.w, func() []string {
 		return slices.DeleteFunc(slices.Sorted(maps.Keys(p.w.volumes)), func(device string) bool { return p.w.volumes[device].disk != p.disk || p.inactive == device })

@@ -167,7 +167,7 @@ func (t *Text) regions(all []libo2cb.RegionStatus) {
 
 func (t *Text) fencing(f fence.Report) {
 	t.Gauge("o2cb_fence_service_up", "Whether the service o2cb-fence runs.")(boolValue(f.Running))
-	t.Gauge("o2cb_storage_fencing_enabled", "Whether O2CB_STORAGE_FENCING is on.")(boolValue(f.StorageFencing))
+	t.Gauge("o2cb_storage_fencing_enabled", "Whether O2CB_STORAGE_FENCING is true.")(boolValue(f.StorageFencing))
 	if !f.Running { // only the service knows the rest
 		return
 	}

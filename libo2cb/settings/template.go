@@ -53,9 +53,9 @@ O2CB_NODE=
 # is broken before the kernel resets the healthy one. Add dry-run to only log it.
 O2CB_KNOWN_CONNECTIONS=
 
-# true: the other nodes take a dead node's right to write to the shared disks away, so that
-# a paused node cannot damage a volume. It needs clnbd, or SCSI or NVMe disks with
-# reservations. Set it on all nodes; "o2cb_ctl fence" shows the result.
+# The other nodes take a dead node's right to write to the shared disks away, so that a paused
+# node cannot damage a volume. Empty: on the disks where that is safe. true: on all disks, and
+# report each that is not protected. false: never. "o2cb_ctl fence" shows the result.
 O2CB_STORAGE_FENCING=
 
 # What this node does when it finds that the cluster has declared it dead, as after a long

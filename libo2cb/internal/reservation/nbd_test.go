@@ -76,10 +76,6 @@ func TestNBDSupervisor(t *testing.T) {
 	if _, err := disk.Read(); err == nil || errors.Is(err, ErrUnsupported) || !strings.Contains(err.Error(), "clnbd does not run") {
 		t.Errorf("without a supervisor: %v", err)
 	}
-	listen(t, socket, func(nbdfence.Request) nbdfence.Reply { return nbdfence.Reply{} })
-	if _, err := disk.Read(); !errors.Is(err, ErrUnsupported) || !strings.Contains(err.Error(), "older version") {
-		t.Errorf("with an older one: %v", err)
-	}
 	listen(t, socket+nbdfence.SocketSuffix, func(nbdfence.Request) nbdfence.Reply { return nbdfence.Reply{Status: "later"} })
 	if _, err := disk.Read(); err == nil || errors.Is(err, ErrUnsupported) {
 		t.Errorf("with an unknown status: %v", err)

@@ -119,8 +119,11 @@ func (s *session) perform(ctx context.Context, p plan, nodes []*node) error {
 	done := s.r.mount + " is mounted on " + strings.Join(namesOf(nodes), ", ") + ", and will be after each boot"
 	return s.change(ctx, p.steps(s.r, nodes), p.format, done, func() error {
 		err := p.run(ctx, s, nodes)
-		if err == nil && p.fencing.obstacle == "" {
+		if err == nil && p.fencing.on && p.fencing.obstacle == "" {
 			err = s.confirmProtection(ctx, nodes)
+		}
+		if err == nil {
+			s.adviseClearing(p.fencing, nodes)
 		}
 		if err == nil && !p.watchdogDeclined {
 			s.adviseWatchdog(p.fencing, nodes)

@@ -5,6 +5,7 @@ package provision
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/o2cb-go/o2cb/internal/pacemaker"
@@ -51,15 +52,19 @@ func (p plan) checkDisk(ctx context.Context, s *session, nodes []*node) error {
 // setFencing writes the settings for fencing. It must run before the cluster starts. If the command is interrupted
 // later, its next call takes the settings of the existing cluster as the administrator's choice.
 func (p plan) setFencing(ctx context.Context, r request) error {
-	fencing := machine.Fencing{Storage: p.fencing.on}
-	if err := do(ctx, p.fencing.change, machine.StepSetFencing, fencing); err != nil {
+	if err := do(ctx, p.fencing.change, machine.StepSetFencing, p.fencing.setting()); err != nil {
 		return err
 	}
-	if len(p.watchdog) == 0 {
-		return nil
-	}
-	fencing.Watchdog = settings.FormatWatchdog(*r.watchdog)
-	return do(ctx, p.watchdog, machine.StepSetFencing, fencing)
+	return each(p.watchdog, func(n *node) error {
+		// The step writes both settings, so it repeats the value of storage fencing that the node has now.
+		f := machine.Fencing{Storage: n.facts.Fencing.Storage, StorageDefault: n.facts.Fencing.StorageDefault}
+		if slices.Contains(p.fencing.change, n) {
+			f = p.fencing.setting()
+		}
+		f.Watchdog = settings.FormatWatchdog(*r.watchdog)
+		_, err := call(ctx, n, machine.StepSetFencing, f)
+		return err
+	})
 }
 
 // startCluster starts the cluster on the nodes that are not in it yet.

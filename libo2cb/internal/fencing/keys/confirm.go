@@ -143,7 +143,7 @@ func (d *diskWait) round(ctx context.Context, c *cluster.Cluster, device string)
 		return nil, err
 	}
 	if !o.protected() {
-		if storageFencingEnabled(d.Machine) {
+		if readMode(d.Machine) == required {
 			d.tell(d.disk.Name + " is not reserved, so no silent node is fenced there; see o2cb_ctl fence")
 		}
 		return nil, nil

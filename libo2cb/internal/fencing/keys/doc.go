@@ -14,6 +14,8 @@
 // The [Service] applies the rules to the disks in use, [Access] to a volume whose heartbeat starts, and [AwaitFenced] to
 // a volume that is about to be mounted.
 //
+// It is on by default, but then never locks out a node of the cluster. mode.go has the three values of the setting.
+//
 // # Terms
 //
 //   - A disk is a whole disk. A device is a disk, a partition or a logical volume, and lies on one or more disks.

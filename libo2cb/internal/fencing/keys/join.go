@@ -35,7 +35,7 @@ func Join(ctx context.Context, m host.Machine, device string) error {
 		}
 		o, stepErr := newStrictGuard(m, disk, nil).step(ctx, situation{
 			cluster:       c,
-			enabled:       storageFencingEnabled(m),
+			mode:          readMode(m),
 			admitted:      true,
 			refusesWrites: func() bool { return refusesWrites(m, device, c.Local().Number) },
 		})
@@ -47,12 +47,6 @@ func Join(ctx context.Context, m host.Machine, device string) error {
 		}
 	}
 	return nil
-}
-
-// storageFencingEnabled reports whether the settings can be read, and switch storage fencing on.
-func storageFencingEnabled(m host.Machine) bool {
-	set, err := m.Settings()
-	return err == nil && set.StorageFencing
 }
 
 // refusesWrites reports whether a reservation keeps this node from writing its heartbeat block on a device.

@@ -47,7 +47,7 @@ func (g *guard) maintain(f facts, old record) error {
 	}
 	r := old
 	r.Disk = g.disk.Name
-	r.Reserved = old.Reserved || f.protected()
+	r.Reserved = f.wasReserved || f.protected()
 
 	var err error
 	if len(missingPaths(g.disk, r)) > 0 {

@@ -40,7 +40,7 @@ func Remove(ctx context.Context, m host.Machine, c *cluster.Cluster, node int, o
 // remove removes some keys from the guard's disk. After each reading, choose gets the disk's keys, and returns those to
 // remove. remove fails unless these keys are gone, or the disk is not protected.
 func (g *guard) remove(ctx context.Context, c *cluster.Cluster, choose func([]key) []key) (outcome, error) {
-	o, err := g.step(ctx, situation{cluster: c, enabled: storageFencingEnabled(g.Machine), dead: choose})
+	o, err := g.step(ctx, situation{cluster: c, mode: readMode(g.Machine), dead: choose})
 	if o.fenced {
 		// This node is fenced itself, and has removed nothing. Without an error, the caller would go on to recover
 		// a node that can still write.

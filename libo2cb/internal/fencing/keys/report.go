@@ -29,14 +29,15 @@ type Report struct {
 //
 //	Off       -> Waiting    storage fencing is switched on, and this node registers its key
 //	Waiting   -> Protected  all nodes have keys, or the administrator reserves the disk
-//	Protected -> Lost       the disk forgets its reservation
+//	Protected -> Lost       the disk forgets its reservation, and the setting is true
+//	Protected -> Waiting    the same with an empty setting
 //	Lost      -> Protected  all nodes that use the disk have registered again
 //	Protected -> Off        storage fencing is switched off, and the administrator clears the disk
 const (
 	Protected   = "protected"   // the cluster has reserved the disk
 	Waiting     = "waiting"     // the first reservation waits for the keys of other nodes
 	Lost        = "lost"        // the disk was reserved, and no longer is
-	Off         = "off"         // the disk is not reserved, and storage fencing is switched off
+	Off         = "off"         // the disk is not reserved, and storage fencing is switched off, or leaves it out by default
 	Unsupported = "unsupported" // the disk has no reservations, holds other data, or has keys of another program
 	Failed      = "failed"      // a command has failed, or this node has no key on a reserved disk
 )
@@ -44,14 +45,14 @@ const (
 var errForeignKeys = errors.New(
 	"it has keys of another program or cluster; if they are stale, remove them with the options --clear and --force of o2cb_ctl fence")
 
-// describe turns the outcome and the error of a guard's step into a report. enabled says that storage fencing is switched on.
+// describe turns the outcome and the error of a guard's step into a report.
 // lastState is the state of the disk's previous report.
-func describe(o outcome, stepErr error, c *cluster.Cluster, enabled bool, lastState string) Report {
+func describe(o outcome, stepErr error, c *cluster.Cluster, mode mode, lastState string) Report {
 	report := Report{
 		Keys:    keyNames(c, o.keys, o.foreign),
 		Missing: host.Names(c, keyless(o.nodes, o.keys)),
 	}
-	state, problem := stateOf(o, stepErr, enabled, lastState)
+	state, problem := stateOf(o, stepErr, mode, lastState)
 	report.State = state
 	if problem != nil {
 		report.Problem = problem.Error()
@@ -60,7 +61,9 @@ func describe(o outcome, stepErr error, c *cluster.Cluster, enabled bool, lastSt
 }
 
 // stateOf returns the state of a disk, and its problem if it has one. It has the parameters of [describe].
-func stateOf(o outcome, stepErr error, enabled bool, lastState string) (state string, problem error) {
+func stateOf(o outcome, stepErr error, mode mode, lastState string) (state string, problem error) {
+	enabled := mode == required // only then is an unprotected disk a failure
+
 	// First the states that follow from a reservation.
 	switch {
 	case o.fenced:
@@ -100,7 +103,9 @@ func stateOf(o outcome, stepErr error, enabled bool, lastState string) (state st
 		return Failed, o.unsuitable // the check itself has failed
 	case len(o.foreign) > 0:
 		return Unsupported, errForeignKeys
-	case !enabled:
+	case o.risk != nil:
+		return Off, o.risk
+	case mode == off:
 		return Off, stepErr
 	case o.wasReserved:
 		return Lost, stepErr

@@ -3,6 +3,7 @@
 package keys
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -60,10 +61,11 @@ func TestReportAndLog(t *testing.T) {
 	foreignUser := func(m *machine) { m.sda.keys = append(m.sda.keys, foreignKey) }
 	deadPath := func(m *machine) { m.sda.paths = []string{"sdx"} }
 	ignores := func(m *machine) { m.sda.ignores = true }
+	risky := func(m *machine) { m.sda.risk = errors.New("it is passed through") }
 	cleared := func(m *machine) { m.sda.keys, m.sda.reserved = nil, false }
 
 	for name, tt := range map[string]struct {
-		off            bool // the setting
+		off, empty     bool // the setting; it is true without these
 		before         steps
 		later          func(*machine)
 		state, problem string
@@ -95,6 +97,21 @@ func TestReportAndLog(t *testing.T) {
 			state:  Unsupported, problem: unsupported, log: []string{unsupported},
 		},
 
+		"true, a risky disk": {before: steps{unreserve, risky}, state: Protected, log: []string{registered, "reserved sda"}},
+
+		"empty, the last key":       {empty: true, before: steps{unreserve}, state: Protected, log: []string{registered, "reserved sda"}},
+		"empty, a node has no key":  {empty: true, before: steps{unreserve, noThird}, state: Waiting, log: []string{registered}},
+		"empty, a risky disk":       {empty: true, before: steps{unreserve, risky}, state: Off, problem: "passed", log: []string{"passed"}},
+		"empty, risky and reserved": {empty: true, before: steps{hasKey, risky}, state: Protected},
+		"empty, unsuitable":         {empty: true, before: steps{unreserve, unsuitable}, state: Unsupported, problem: unsupported},
+		"empty, the check fails":    {empty: true, before: steps{unreserve, checkFails}, state: Unsupported, problem: ioError},
+		"empty, the key is dropped": {empty: true, before: steps{unreserve, ignores}, state: Unsupported, problem: "does not keep"},
+		"empty, a foreign key":      {empty: true, before: steps{unreserve, foreignUser}, state: Unsupported, problem: foreign},
+		"empty, cleared": {
+			empty: true, before: steps{hasKey}, later: cleared,
+			state: Waiting, log: []string{registered, "no longer reserved"},
+		},
+
 		"off":                  {off: true, before: steps{unreserve}, state: Off},
 		"off, unsuitable":      {off: true, before: steps{unreserve, unsuitable}, state: Unsupported, problem: unsupported},
 		"off, the check fails": {off: true, before: steps{unreserve, checkFails}, state: Unsupported, problem: ioError},
@@ -113,7 +130,7 @@ func TestReportAndLog(t *testing.T) {
 			}
 			log := new(messages)
 			s := New(watch.New(t.Context(), m.self, m.cluster), log)
-			s.Follow(t.Context(), &settings.Settings{StorageFencing: !tt.off})
+			s.Follow(t.Context(), &settings.Settings{StorageFencing: !tt.off && !tt.empty, StorageFencingOff: tt.off})
 			m.runUntil(2)
 			if tt.later != nil {
 				_ = m.sda.do(func() { tt.later(m) })

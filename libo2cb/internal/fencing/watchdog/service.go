@@ -117,9 +117,10 @@ func (s *Service) Follow(set *settings.Settings) {
 			Fix:   "o2cb_ctl configure --if-declared-dead reset",
 		}
 	case !set.StorageFencing:
-		// A paused machine does not reset itself. Only storage fencing keeps it from writing when it resumes.
+		// A paused machine does not reset itself. Only storage fencing keeps it from writing when it resumes. The default
+		// is not enough, because it leaves disks unprotected without a report.
 		refusal = &Problem{
-			Found: "storage fencing is off",
+			Found: settings.StorageFencing + " is not true",
 			Fix:   "on every node, type: o2cb_ctl configure --storage-fencing",
 		}
 	}

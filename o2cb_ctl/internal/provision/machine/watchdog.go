@@ -111,7 +111,7 @@ func (w *Watchdog) Obstacles(f Fencing, nodes map[string][]netip.Addr) (all []No
 			"start a kernel with CONFIG_SOFT_WATCHDOG, or leave out --watchdog-fencing")
 	}
 	if !f.Storage {
-		add("storage fencing is off", "add --storage-fencing")
+		add(settings.StorageFencing+" is not true", "add --storage-fencing")
 	}
 	if f.IfDeclaredDead == settings.Warn {
 		add(settings.IfDeclaredDead+" is warn, which forbids a reset",
