@@ -9,7 +9,9 @@ import (
 	"strings"
 
 	"github.com/o2cb-go/o2cb/internal/fstab"
+	"github.com/o2cb-go/o2cb/internal/widetext"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/tree"
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
@@ -37,10 +39,14 @@ func ReadBootHeartbeats(path string) ([]Target, cluster.Findings, error) {
 	var targets []Target
 	var findings cluster.Findings
 	plain, _ := textfile.Decode(text)
+	nul := widetext.FindNUL(path, plain)
+	if nul != nil {
+		findings = append(findings, tree.NULFinding(CodeBootHeartbeat, nul))
+	}
 	for i, line := range strings.Split(plain, "\n") {
 		entry, _, _ := strings.Cut(textfile.PlainBlanks(line), "#")
 		entry = strings.TrimSpace(entry)
-		if entry == "" {
+		if entry == "" || strings.Contains(entry, "\x00") {
 			continue
 		}
 		target, err := bootTarget(entry)

@@ -16,7 +16,7 @@ func TestSavedForms(t *testing.T) {
 	wide := strings.Join(strings.Split(url+"\r\n", ""), "\x00")
 	path := filepath.Join(t.TempDir(), "our chat, new")
 	for _, text := range []string{
-		url, "\ufeff" + url + "\r\n", "\xff\xfe" + wide + "\x00", "\xfe\xff\x00" + wide, wide + "\x00",
+		url, "\ufeff" + url + "\r\n", "\xff\xfe" + wide + "\x00", "\xfe\xff\x00" + wide, "\xff\xfe" + wide + "\x00\n",
 		"\ufeff# caf\xe9\n#https://old.example.org\n\n " + url + " # ops\n", "# ops\r" + url + "\r", `"` + url + `"`, url + "\u200b\u00a0",
 	} {
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {

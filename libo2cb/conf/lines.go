@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/o2cb-go/o2cb/internal/widetext"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
@@ -19,7 +20,8 @@ type Lines struct {
 }
 
 // Each calls read for each line, without its line end. The text may be in any form that editors
-// save. A text of more than most bytes yields a finding, and is not read.
+// save. A text of more than most bytes yields a finding, and is not read. The lines that have NUL
+// bytes before any # yield one finding in all, and are not read either.
 func (l *Lines) Each(text string, most int, read func(line string)) {
 	if len(text) > most {
 		l.Number = 1
@@ -28,10 +30,22 @@ func (l *Lines) Each(text string, most int, read func(line string)) {
 		return
 	}
 	text, _ = textfile.Decode(text)
+	nul := widetext.FindNUL(l.Name, text)
+	if nul != nil {
+		l.Findings = append(l.Findings, nulFinding(nul))
+	}
 	for line := range strings.SplitSeq(text, "\n") {
 		l.Number++
-		read(line)
+		if nul == nil || !strings.Contains(line, "\x00") {
+			read(line)
+		}
 	}
+}
+
+// nulFinding returns the one finding for the NUL bytes of a file.
+func nulFinding(nul *widetext.NULError) cluster.Finding {
+	v := cluster.Violation{Severity: cluster.SeverityError, Code: CodeNUL, Found: nul.Found, Expected: "text", Mend: nul.Fix}
+	return v.At(nul.File, nul.Line, nul.Column)
 }
 
 // Pos returns the position of a column in the current line. Columns are counted in bytes from 1.

@@ -57,7 +57,7 @@ func TestReadFindsAllAtTheirLines(t *testing.T) {
 		{"another spelling", "Clusters=[{Name='web', 'heartbeat-mode'='LOCAL'}]", []string{"1:1 form?", "1:24 form?"}},
 		{"both spellings", "clusters=[]\nClusters=[]", []string{"2:1 unknown-key"}},
 		{"byte order mark", "\ufeffclusters=[]", []string{"1:1 form?"}},
-		{"UTF-16", "{\x00\"\x00c\x00l\x00u\x00s\x00t\x00e\x00r\x00s\x00\"\x00:\x00[\x00]\x00}\x00", []string{"1:1 form?"}},
+		{"UTF-16", "\xff\xfe{\x00\"\x00c\x00l\x00u\x00s\x00t\x00e\x00r\x00s\x00\"\x00:\x00[\x00]\x00}\x00", []string{"1:1 form?"}},
 		{"types", "clusters=[{name=1, heartbeat_mode=2, regions='x', timing=3, nodes={}}, 7]", []string{
 			"1:12 type", "1:20 type", "1:38 type", "1:51 type", "1:61 type", "1:72 type"}},
 		{"types of a node", "[[clusters]]\nname='a'\n[[clusters.nodes]]\nname=1\nnumber='zero'\naddress=2\nport=1.5", []string{"4:1 type", "5:1 type", "6:1 type", "7:1 type"}},

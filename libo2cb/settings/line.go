@@ -11,6 +11,7 @@ import (
 	"gopkg.in/ini.v1"
 
 	"github.com/o2cb-go/o2cb/internal/lazy"
+	"github.com/o2cb-go/o2cb/internal/widetext"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/tree"
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
@@ -43,6 +44,9 @@ func Parse(name string, text []byte) (*Settings, Findings) {
 		return &Settings{}, r.findings
 	}
 	s := r.read(string(text))
+	if widetext.Unmarked(name, string(text)) != nil {
+		return s, r.findings // a rewrite of its line ends would damage it
+	}
 	// The text may be in a form that an editor has produced, such as with
 	// Windows line ends. If so, read its plain form instead, with a warning for
 	// each form.
@@ -69,10 +73,16 @@ func (r *reader) read(text string) *Settings {
 
 // lines reads all lines.
 func (r *reader) lines(text string) {
+	nul := widetext.FindNUL(r.file, text)
+	if nul != nil {
+		r.findings = append(r.findings, tree.NULFinding(CodeNUL, nul))
+	}
 	number := 0
 	for line := range strings.SplitSeq(text, "\n") {
 		number++
-		r.line(number, line)
+		if nul == nil || !strings.Contains(line, "\x00") {
+			r.line(number, line)
+		}
 	}
 }
 

@@ -238,7 +238,7 @@ func TestEncodings(t *testing.T) {
 	}
 	for name, text := range map[string]string{
 		"BOM": "\ufeff" + sample, "CRLF": dos, "CR": strings.ReplaceAll(sample, "\n", "\r"), "BOM and CRLF": "\ufeff" + dos,
-		"UTF-16LE": "\xff\xfe" + string(little), "UTF-16BE": "\xfe\xff" + string(big), "UTF-16LE without a mark": string(little), "UTF-16BE without a mark": string(big),
+		"UTF-16LE": "\xff\xfe" + string(little), "UTF-16BE": "\xfe\xff" + string(big),
 		"no last line end": strings.TrimSuffix(sample, "\n"),
 		"blanks":           strings.ReplaceAll(strings.ReplaceAll(sample, ":wait:", " : Wait : "), "\ndb:", "\n\t db :"),
 	} {

@@ -19,6 +19,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/internal/lazy"
 	"github.com/o2cb-go/o2cb/internal/pacemaker"
+	"github.com/o2cb-go/o2cb/internal/widetext"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
@@ -75,6 +76,9 @@ func ReadHere(name, saved string, networks []Network) (*Result, error) {
 		return nil, errors.New("more than a megabyte: is this the right file?")
 	}
 	text, _ := textfile.Decode(saved)
+	if nul := widetext.Unmarked(name, text); nul != nil {
+		return nil, nul
+	}
 	if err := pacemaker.Refuse(text); err != nil {
 		return nil, err
 	}

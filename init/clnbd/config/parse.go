@@ -57,6 +57,11 @@ func Load(path string) (*File, conf.Findings, error) {
 func Parse(name, text string) (*File, conf.Findings) {
 	p := &parser{Lines: conf.Lines{Name: name}, file: &File{}, firstLine: make(map[string]int)}
 	p.Each(text, MaxSize, p.line)
+	for i, f := range p.Findings {
+		if f.Code == conf.CodeNUL {
+			p.Findings[i].Code = CodeByte // this file has one code for all invalid characters
+		}
+	}
 	return p.file, p.Sorted()
 }
 

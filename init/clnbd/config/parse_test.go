@@ -163,7 +163,7 @@ func TestEncodings(t *testing.T) {
 	}
 	for name, text := range map[string]string{
 		"BOM": "\ufeff" + sample, "CRLF": dos, "CR": strings.ReplaceAll(sample, "\n", "\r"),
-		"UTF-16LE": "\xff\xfe" + string(little), "UTF-16BE": "\xfe\xff" + string(big), "UTF-16LE without a mark": string(little),
+		"UTF-16LE": "\xff\xfe" + string(little), "UTF-16BE": "\xfe\xff" + string(big),
 		"no last line end": strings.TrimSuffix(sample, "\n"),
 		"case and blanks":  strings.ReplaceAll(strings.ReplaceAll(sample, "client ", "Client \t\u00a0"), "server ", "SERVER  "),
 		"curly quotes":     strings.ReplaceAll(sample, `"my disk"`, "“my disk”"),

@@ -29,6 +29,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/o2cb-go/o2cb/internal/widetext"
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
@@ -62,6 +63,9 @@ func Load(path string) (*Key, error) {
 	}
 	if err != nil {
 		return nil, err
+	}
+	if nul := widetext.Unmarked(path, text); nul != nil {
+		return nil, nul
 	}
 	k, err := Parse(text)
 	if err != nil {

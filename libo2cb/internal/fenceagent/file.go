@@ -19,6 +19,7 @@ import (
 	"github.com/o2cb-go/o2cb/internal/lazy"
 	"github.com/o2cb-go/o2cb/internal/rootpath"
 	"github.com/o2cb-go/o2cb/internal/trust"
+	"github.com/o2cb-go/o2cb/internal/widetext"
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
@@ -155,6 +156,9 @@ func lines(saved string) []string {
 
 // parse reads the text of a node's file.
 func parse(path, saved string) (*Device, error) {
+	if nul := widetext.FindNUL(path, widetext.Decode(saved)); nul != nil {
+		return nil, nul
+	}
 	d := &Device{Path: path}
 	seen := map[string]int{} // the number of the first line with each key
 	var problems problemList

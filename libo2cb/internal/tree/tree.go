@@ -15,6 +15,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/o2cb-go/o2cb/internal/widetext"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
@@ -106,6 +107,10 @@ func Read(name, text string, limit int, what string) (r *Reader, root *Node) {
 	if err == nil {
 		return r, root
 	}
+	if nul := widetext.FindNUL(name, plain); nul != nil {
+		r.Findings = append(r.Findings, NULFinding(CodeSyntax, nul))
+		return r, nil
+	}
 	// The only fault may be unusual spaces, quotes or line ends. Try again with plain ones.
 	if retyped := textfile.Retyped(plain, &forms); retyped != plain {
 		if root, err := parse(retyped); err == nil {
@@ -122,6 +127,11 @@ func Read(name, text string, limit int, what string) (r *Reader, root *Node) {
 // Fault returns a violation with the severity error.
 func Fault(code cluster.Code, found, expected, fix string) cluster.Violation {
 	return cluster.Violation{Code: code, Severity: cluster.SeverityError, Found: found, Expected: expected, Mend: fix}
+}
+
+// NULFinding returns the one finding for the NUL bytes of a file.
+func NULFinding(code cluster.Code, nul *widetext.NULError) cluster.Finding {
+	return Fault(code, nul.Found, "text", nul.Fix).At(nul.File, nul.Line, nul.Column)
 }
 
 // Add adds a finding at a node, and marks the node as Bad.

@@ -17,6 +17,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/build"
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/init/hanfs"
+	"github.com/o2cb-go/o2cb/internal/widetext"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
@@ -187,6 +188,9 @@ func readInput(in io.Reader) (input Input, err error) {
 			maxInput>>20)
 	}
 	text, _ := textfile.Decode(string(saved))
+	if nul := widetext.FindNUL("standard input", text); nul != nil {
+		return input, nul
+	}
 	if offset, err := decodeStrictly(text, &input); err != nil {
 		line := 1 + strings.Count(text[:max(0, min(int(offset)-1, len(text)))], "\n")
 		return input, fmt.Errorf("the standard input is not the JSON that converge reads: line %d: %w; see: man o2cb_ctl", line, err)

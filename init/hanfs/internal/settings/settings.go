@@ -17,6 +17,7 @@ import (
 	"strings"
 
 	"github.com/o2cb-go/o2cb/internal/lazy"
+	"github.com/o2cb-go/o2cb/internal/widetext"
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
@@ -89,6 +90,9 @@ func Parse(file, name, saved string) (*Settings, error) {
 	s, err := parse(file, name, text)
 	if err == nil {
 		return s, nil
+	}
+	if nul := widetext.FindNUL(file, text); nul != nil {
+		return nil, nul
 	}
 	// Try again with typographic quotes and spaces replaced. That is only a fallback, because the name of a
 	// directory can contain such characters.

@@ -116,3 +116,10 @@ func FuzzParse(f *testing.F) {
 	f.Add(plain)
 	f.Fuzz(func(t *testing.T, text string) { checkParse(t, text) })
 }
+
+func TestUnmarkedUTF16(t *testing.T) {
+	_, err := Parse("/f", "nfs", strings.Join(strings.Split(plain, ""), "\x00")+"\x00")
+	if err == nil || strings.Contains(err.Error(), "\n") || !strings.Contains(err.Error(), "iconv -f UTF-16LE -t UTF-8 </f") {
+		t.Errorf("got %v, want one message with the command", err)
+	}
+}

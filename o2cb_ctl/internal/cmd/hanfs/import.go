@@ -16,6 +16,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/internal/lazy"
 	"github.com/o2cb-go/o2cb/internal/pacemaker"
+	"github.com/o2cb-go/o2cb/internal/widetext"
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
@@ -48,6 +49,9 @@ Exit status:
 					return err
 				}
 				plain, _ := textfile.Decode(string(text))
+				if nul := widetext.Unmarked(file, plain); nul != nil {
+					return nul
+				}
 				if err := pacemaker.Refuse(plain); err != nil {
 					return fmt.Errorf("%s: %w", file, err)
 				}

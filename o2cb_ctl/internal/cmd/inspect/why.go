@@ -43,9 +43,9 @@ the reasons of clinit and o2cb-fence, and the journal of the last six boots. The
 the other nodes over ssh what they saw. If NODE does not answer, only the others say something.
 
 With --log it reads a saved log instead: the output of journalctl or dmesg, a file of
-syslog, a record of pstore, or what a serial console has printed, in UTF-8 or UTF-16, also
-compressed by gzip, bzip2, xz or zstd. It can have any size. If a limit makes why leave out
-older messages, it says so.
+syslog, a record of pstore, or what a serial console has printed, in UTF-8 or in UTF-16 with
+a byte order mark, also compressed by gzip, bzip2, xz or zstd. It can have any size. If a
+limit makes why leave out older messages, it says so.
 
 If nothing has the reason, why does not guess one. It changes nothing. Run it as root.
 

@@ -46,7 +46,7 @@ func TestScan(t *testing.T) {
 		"UTF-8": text, "with a byte order mark": "\ufeff" + text, "gzip": zipped(text),
 		"gzip twice": zipped(zipped(text)), "one zero after gzip": zipped(text) + "\x00", "zeros after gzip": zipped(text[:5]) + zipped("") + zipped(text[5:]) + strings.Repeat("\x00", 1e5),
 		"UTF-16, little": wide(binary.LittleEndian, "\ufeff"+text), "UTF-16, big": wide(binary.BigEndian, "\ufeff"+text),
-		"UTF-16 without a mark": wide(binary.LittleEndian, text), "big, without a mark": wide(binary.BigEndian, text),
+		"after the zeros of a crash": strings.Repeat("\x00", 100) + text,
 	} {
 		if got, err := scanAll(strings.NewReader(raw)); got != text || err != nil {
 			t.Errorf("%s: %q, %v", name, got, err)
@@ -54,11 +54,19 @@ func TestScan(t *testing.T) {
 	}
 	for want, raw := range map[string]string{
 		"journalctl --file": "LPKSHHRH\x00", "xz": "\xfd7zXZ\x00", "zstd": "\x28\xb5\x2f\xfd\x00", "bzip2": "BZh9 no such block", "unexpected EOF": zipped(text)[:15],
+		"iconv -f UTF-16LE -t UTF-8 <FILE | o2cb_ctl why": wide(binary.LittleEndian, text), "iconv -f UTF-16BE": wide(binary.BigEndian, text),
 		"a zip file": "PK\x03\x04\x14\x00", "more than 3 times": zipped(zipped(zipped(zipped(text)))), "invalid header": zipped(text) + "\x00and another text",
 	} {
 		if _, err := scanAll(strings.NewReader(raw)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", want, err)
 		}
+	}
+}
+
+// TestConsoleNoise: telnet sends a NUL byte after a carriage return.
+func TestConsoleNoise(t *testing.T) {
+	if text, err := scanAll(strings.NewReader("\r\x00\r\x00\n" + sampleLog)); !strings.HasSuffix(text, sampleLog) || err != nil {
+		t.Errorf("%q, %v", text, err)
 	}
 }
 
