@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/o2cb-go/o2cb/internal/pacemaker"
+	"github.com/o2cb-go/o2cb/internal/widetext"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
@@ -321,6 +322,9 @@ func fixForm(ctx context.Context, env *front.Env, f fixableFile, yes bool) error
 	_, text, err := env.Text(ctx, f.name)
 	if err != nil {
 		return fmt.Errorf("cannot fix the file's format: %w", err)
+	}
+	if nul := widetext.Unmarked(f.name, string(text)); nul != nil {
+		return nul
 	}
 	plain, findings := f.parse(f.name, text)
 	if bytes.Equal(text, plain) {
