@@ -42,6 +42,12 @@ func checkRefusals(t *testing.T, n *lab.Node) {
 		}
 	}
 
+	n.MustShell(`printf 'a key' | iconv -t UTF-16LE >/root/key; echo 'client data /dev/nbd0 192.0.2.9 10809 --tls /root/key' >/etc/clnbd.conf`)
+	if reason := refusedInstall(t, n); !strings.HasPrefix(reason, "/root/key is probably UTF-16") {
+		t.Error(reason)
+	}
+	n.MustRun("rm", "/etc/clnbd.conf")
+
 	// A copy from "make install" runs in place of the package's program, so its version counts too.
 	n.MustShell("mkdir -p /usr/local/sbin")
 	n.WriteFile("/usr/local/sbin/o2cb_ctl", []byte("#!/bin/sh\necho o2cb_ctl version 0.6.0~git20270104.3a32767\n"), 0o755)
