@@ -15,7 +15,7 @@ func TestDefault(t *testing.T) {
 		for _, n := range w.nodes {
 			n.settings = ""
 		}
-		w.nodes[2].settings = "O2CB_STORAGE_FENCING=false\n"
+		w.nodes[2].settings = switchedOff
 		w.start(func(*node) []string { return []string{"sda"} })
 		a, c := w.nodes[0].boot, w.nodes[2].boot
 		expect := func(when string, state State, missing int) {

@@ -19,7 +19,7 @@ func TestOtherProgram(t *testing.T) {
 		if err := o.checkUsable(host.Disk{}, nil); err != nil {
 			t.Error(err)
 		}
-		if d := describe(o, nil, nil, false, ""); d.State != Unsupported {
+		if d := describe(o, nil, nil, off, ""); d.State != Unsupported {
 			t.Errorf("state %s", d.State)
 		}
 	}

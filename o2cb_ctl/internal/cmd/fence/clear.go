@@ -81,17 +81,27 @@ func (c *command) releaseDisk(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	own := ""
-	if st, err := libo2cb.New(libo2cb.Options{}).Status(ctx); err == nil && st.Online && st.Cluster.Local() != nil {
-		own = st.Cluster.Local().Name
-	}
-	needed, err := mayRelease(fence.Status("/"), disks, own)
+	needed, err := mayRelease(fence.Status("/"), disks, onlineNode(ctx))
 	if err != nil || !needed {
 		return err
 	}
 	// Without force, Clear refuses while a fenced node may only be paused.
 	return c.printResult(fence.Clear(ctx, c.release, false), true,
 		"o2cb: storage fencing has ended on "+c.release+", so that this node can write to it with ocfs2-tools", "")
+}
+
+// onlineNode returns the name of this node, or "" if its cluster is offline.
+func onlineNode(ctx context.Context) string {
+	st, err := libo2cb.New(libo2cb.Options{}).Status(ctx)
+	if err != nil || !st.Online || st.Cluster == nil {
+		return ""
+	}
+	for _, n := range st.Cluster.Nodes {
+		if n.Local {
+			return n.Name
+		}
+	}
+	return ""
 }
 
 // mayRelease reports whether some disks have to be cleared for a node that leaves, and fails if that node must not do
