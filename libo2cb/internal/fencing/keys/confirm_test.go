@@ -4,6 +4,7 @@ package keys
 
 import (
 	"context"
+	"errors"
 	"os"
 	"slices"
 	"testing"
@@ -68,6 +69,10 @@ func TestRemove(t *testing.T) {
 
 func TestJoin(t *testing.T) {
 	earlierBoot := func(m *machine) { m.sda.keys = append(m.sda.keys, firstKey(me)) }
+	spoilSettings := func(m *machine) {
+		path := m.self.Path("etc/sysconfig/o2cb")
+		checkError(m.t, errors.Join(os.Remove(path), os.Mkdir(path, 0o755)), "")
+	}
 	unreserved := func(change func(*machine)) func(*machine) {
 		return func(m *machine) {
 			m.configure("O2CB_STORAGE_FENCING=true")
@@ -110,11 +115,14 @@ func TestJoin(t *testing.T) {
 		"another type of reservation": {change: func(m *machine) { m.sda.otherType = true }, disk: withoutMe},
 		"another cluster's disk":      {change: func(m *machine) { m.sda.keys = []uint64{foreignKey} }, disk: "reserved [x]"},
 		"unreadable settings": {
-			change: func(m *machine) { checkError(m.t, os.MkdirAll(m.self.Path("etc/sysconfig/o2cb"), 0o755), "") },
+			change: spoilSettings,
 			disk:   allKeys,
 		},
-		"the setting is off":         {change: unreserve, disk: "[0 2]"},
-		"an old key without setting": {change: func(m *machine) { unreserve(m); earlierBoot(m) }, disk: "[0 1 2]"},
+		"unreadable settings reserve nothing": {change: func(m *machine) { unreserve(m); spoilSettings(m) }, disk: "[0 2]"},
+		"an invalid word reserves nothing":    {change: func(m *machine) { unreserve(m); m.configure("O2CB_STORAGE_FENCING=flase") }, disk: "[0 2]"},
+		"the setting is empty":                {change: func(m *machine) { unreserve(m); m.configure("O2CB_STORAGE_FENCING=") }, disk: allKeys},
+		"the setting is off":                  {change: unreserve, disk: "[0 2]"},
+		"an old key without setting":          {change: func(m *machine) { unreserve(m); earlierBoot(m) }, disk: "[0 1 2]"},
 
 		"the last node reserves":   {change: unreserved(asIs), disk: allKeys},
 		"a node has no key yet":    {change: unreserved(func(m *machine) { m.sda.Unregister(firstKey(third)) }), disk: "[0 1]"},
