@@ -269,15 +269,15 @@ func (c *Cluster) checkDuplicateNodes() []Violation {
 		}
 		if was, twice := numbers[n.Number]; twice && CheckNumber(n.Number) == nil {
 			found = append(found, duplicate(CodeDuplicateNumber, Subject{KindNode, i, AttributeNumber}, was,
-				fmt.Sprintf("node number %d is already used by node %q", n.Number, shorten(c.Nodes[was].Name)),
+				fmt.Sprintf("node number %d is used by both %q and %q", n.Number, shorten(c.Nodes[was].Name), shorten(n.Name)),
 				renumber()))
 		} else {
 			numbers[n.Number] = i
 		}
 		if was, twice := addresses[n.Address]; twice && n.Address.IsValid() {
 			found = append(found, duplicate(CodeDuplicateAddr, Subject{KindNode, i, AttributeAddress}, was,
-				fmt.Sprintf("address %q is already used by node %q",
-					shorten(n.Address.String()), shorten(c.Nodes[was].Name)),
+				fmt.Sprintf("address %q is used by both %q and %q",
+					shorten(n.Address.String()), shorten(c.Nodes[was].Name), shorten(n.Name)),
 				"correct one of the two"))
 		} else {
 			addresses[n.Address] = i
