@@ -75,7 +75,12 @@ func TestMultipath(t *testing.T) {
 	s.expectKeys(s.a, "/dev/sda", "reserved [0 0 0 1 1]")
 	// The latest registration decides whether the disk keeps all keys through a loss of power.
 	s.expect(s.a, 0, "sg_persist -n -c /dev/sda", "(PTPL_A): 1")
+
+	s.step("multipathd has missed the registration")
+	ownKey := s.run(s.a, "multipathd getprkey map data")
+	s.run(s.a, "multipathd setprkey map data key 0x1")
 	s.run(s.a, "o2cb_ctl fence --start")
+	s.await(s.a, strings.TrimSpace(ownKey), func() string { return s.a.Shell("multipathd getprkey map data").Stdout })
 	s.awaitReport(s.a, mapDevice, protectedForBoth)
 	writer.stop()
 
