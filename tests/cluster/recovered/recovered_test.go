@@ -43,10 +43,12 @@ func TestReset(t *testing.T) {
 	rig.Online(t, c)
 	victim.MustRun("sync")
 	mounted := survivor.Start(lab.Command{Args: []string{"sh", "-ec", "mount " + c.Disk(0) + " /mnt/0; mount " + c.Disk(1) + " /mnt/1"}})
-	// pause returns when the survivor has recovered the victim.
+	// pause returns when the survivor has recovered the victim. It ends the survivor's service, so that no notice
+	// arrives, and the victim has to see the replay of its journal.
 	pause := func(disk int) (resume func()) {
 		victim.MustShell(fmt.Sprintf("mount %s /mnt/%d && echo data >/mnt/%[2]d/file", c.Disk(disk), disk))
 		mounted.Wait()
+		survivor.MustShell("for pid in $(pgrep -x -r R,S,D o2cb-fence); do kill $pid; done")
 		awaitWatch(t, victim)
 		resume = victim.Freeze()
 		rig.Await(t, survivor, "the survivor recovers the victim", "test $(debugfs.ocfs2 -n -R slotmap "+c.Disk(disk)+" | wc -l) = 2", "dmesg")
@@ -76,6 +78,7 @@ func TestReset(t *testing.T) {
 	}
 
 	// A node that uses only locks has no journal. The survivor has to tell it.
+	survivor.MustRun("o2cb_ctl", "fence", "--start")
 	victim.MustRun("o2cb_ctl", "heartbeat", "start", c.Disk(0))
 	holder := victim.Start(lab.Command{Args: []string{"o2cb_ctl", "lock", rig.Name, "job", "--", "sh", "-c", "echo held; exec sleep 999"}})
 	holder.WaitLine("held")
