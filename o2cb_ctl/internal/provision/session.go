@@ -25,7 +25,6 @@
 //   - Storage fencing makes the disk refuse the writes of a dead node. Each live node has a key on the disk, and the
 //     disk has a persistent reservation.
 //   - The fence files, in /etc/ocfs2/fence, say how to switch off the power of each node.
-
 package provision
 
 import (
