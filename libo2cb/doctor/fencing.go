@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -16,6 +15,7 @@ import (
 	"github.com/o2cb-go/o2cb/internal/problemcode"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/fence"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/dpkghook"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 )
 
@@ -281,13 +281,10 @@ func isFenced(f fence.Report, node string) bool {
 	return slices.ContainsFunc(f.Fenced, func(e fence.Event) bool { return e.Node == node })
 }
 
-// erasedByUpgrade warns if an upgrade would erase a setting.
+// erasedByUpgrade warns if an upgrade would erase a setting. That takes an installation without our hook of dpkg.
 func (e *examination) erasedByUpgrade(setting, effect string) []Result {
-	// The postinst script of Debian's ocfs2-tools rewrites /etc/default/o2cb with the variables that it knows.
 	path, _ := settings.Path(e.root)
-	if _, err := os.Stat(e.path("var/lib") + "/dpkg/info/ocfs2-tools.postinst"); err != nil || path != e.path("etc/default/o2cb") {
-		// The script's path is written in two parts, because Debian's package
-		// checker lintian warns about the whole path.
+	if path != e.path("etc/default/o2cb") || !dpkghook.Missing(e.root) {
 		return nil
 	}
 	return []Result{{

@@ -53,7 +53,7 @@ func TestLiveUpgrade(t *testing.T) {
 		n := c.Node(0)
 		during := state(n)
 		restartsFence(t, n, func() { install(t, n, deb) })
-		install(t, n, rig.DebianDeb(t, "ocfs2-tools"))
+		keepsSettings(t, n)
 		n.WriteFile("/etc/default/o2cb", []byte(settings), 0o644) // Debian's postinst wrote its own
 		if after := state(n); after != during {
 			t.Errorf("reinstalling both packages changed\n%s\nto\n%s", during, after)
