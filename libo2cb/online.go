@@ -39,9 +39,10 @@ func (r Report) Changed() bool {
 }
 
 // Online makes the kernel's cluster match the named cluster in the configuration. The name may be
-// empty if the file has exactly one cluster. Online loads the stack, and applies the timing from
-// the settings. In global mode it starts and stops heartbeat regions, which takes the kernel 10
-// seconds. In local mode regions belong to volumes and are left alone. Online needs root.
+// empty if the file has exactly one cluster. Online loads the stack, sets the kernel's parameters as
+// [stack.Stack.Load] does, and applies the timing from the settings. In global mode it starts and stops
+// heartbeat regions, which takes the kernel 10 seconds. In local mode regions belong to volumes and
+// are left alone. Online needs root.
 //
 // Unlike the commands, this package does not start the service o2cb-fence. Without it the node fences no other node, and
 // can miss the death of one that reboots quickly. So run "o2cb_ctl fence --start" after Online.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package sysctl finds where a kernel parameter is configured, and knows the send buffer that a cluster needs.
+// Package sysctl finds where a kernel parameter is configured, and knows the values that a node needs.
 package sysctl
 
 import (
@@ -14,7 +14,7 @@ import (
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 )
 
-// File has the parameters that o2cb_ctl sets. Its number is low, so that the administrator's files override it.
+// File has the parameters for a node without this program, and the fixes of doctor. Its number is low, so that the administrator's files override it.
 const File = "/etc/sysctl.d/20-o2cb.conf"
 
 const commandLine = "/proc/cmdline"
@@ -27,6 +27,12 @@ func Path(root, name string) string {
 // Source returns the last file that sets a parameter at boot, or "" if there is none. It reads the
 // kernel's command line and the files of sysctl.d(5).
 func Source(root, name string) string {
+	file, _ := lookup(root, name)
+	return file
+}
+
+// lookup returns the result of Source. For a file of sysctl.d(5) it also returns the value, with single spaces.
+func lookup(root, name string) (file, value string) {
 	// A name in these files may be a glob pattern, and may use slashes in place of dots.
 	matches := func(pattern string) bool {
 		matched, _ := filepath.Match(Path("", pattern), Path("", name))
@@ -34,9 +40,9 @@ func Source(root, name string) string {
 	}
 	for _, file := range slices.Backward(bootFiles(root)) {
 		text, _ := smallfile.Read(filepath.Join(root, file))
-		for line := range strings.Lines(text) { // a comment matches no name
-			if pattern, _, _ := strings.Cut(line, "="); matches(strings.Trim(pattern, "- \t\r\n")) {
-				return file
+		for _, line := range slices.Backward(strings.Split(text, "\n")) { // a comment matches no name
+			if pattern, value, _ := strings.Cut(line, "="); matches(strings.Trim(pattern, "- \t\r")) {
+				return file, strings.Join(strings.Fields(value), " ")
 			}
 		}
 	}
@@ -47,10 +53,10 @@ func Source(root, name string) string {
 			option = "sysctl.kernel.panic"
 		}
 		if pattern, is := strings.CutPrefix(option, "sysctl."); is && matches(pattern) {
-			return commandLine
+			return commandLine, ""
 		}
 	}
-	return ""
+	return "", ""
 }
 
 // bootFiles returns the files in the order in which a boot applies them.

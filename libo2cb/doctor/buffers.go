@@ -22,6 +22,7 @@ func (e *examination) sendBuffers(context.Context) []Result {
 	// raised maps each kernel parameter that is too low to the value that it
 	// should have.
 	raised := sysctl.ForSendBuffer(e.root)
+	maps.DeleteFunc(raised, func(name, _ string) bool { return e.isSetAtStart(name) })
 	var causes, fixes []string
 	for _, name := range slices.Sorted(maps.Keys(raised)) {
 		causes = append(causes, name+" is too low")

@@ -83,6 +83,42 @@ func (l *loading) setLockGroup(mount, group string) error {
 	return errors.Join(lookupErr, err)
 }
 
+// closeToUsers is the verb of closeDLMFS. The object is the mount point.
+const closeToUsers Verb = "keep other users out of"
+
+// closeDLMFS gives dlmfsMode to a dlmfs that fstab or the C tools have mounted. With the kernel's mode, each user can
+// enter a domain, and so block its locks.
+func (l *loading) closeDLMFS() error {
+	const kernelMode = 0o755
+	mount, err := l.DLMFS()
+	if err != nil {
+		return nil // a preview, in which dlmfs is not mounted yet
+	}
+	var st unix.Stat_t
+	if unix.Stat(mount, &st) != nil || st.Mode&0o7777 != kernelMode {
+		return nil // any other mode is ours, or the administrator's own
+	}
+	// The administrator may have given a domain to a user by hand. That user's programs would lose their locks.
+	domains, _ := smallfile.Directories(mount)
+	for _, name := range domains {
+		var domain unix.Stat_t
+		if unix.Stat(filepath.Join(mount, name), &domain) != nil {
+			continue // the node has left it since
+		}
+		if domain.Uid != st.Uid || domain.Gid != st.Gid || domain.Mode&0o022 != 0 {
+			return nil
+		}
+	}
+	if !l.preview {
+		if err := os.Chmod(mount, dlmfsMode); err != nil {
+			l.done.add(Skip, err.Error(), false)
+			return nil
+		}
+	}
+	l.done.add(closeToUsers, mount, false)
+	return nil
+}
+
 // claimsShared reports whether the directory of the claim files has the mode that a lock group gives it.
 func (l *loading) claimsShared() bool {
 	var st unix.Stat_t

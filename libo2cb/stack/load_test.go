@@ -40,6 +40,9 @@ func (i *inert) magic(string) (int64, error)                   { return 0, nil }
 
 func TestLoadOfALoadedStackTouchesNothing(t *testing.T) {
 	s, root := fixture(t, loaded)
+	if err := os.Chmod(filepath.Join(root, dlmfsDir), dlmfsMode); err != nil {
+		t.Fatal(err)
+	}
 	kernel := &inert{err: unix.EPERM}
 	s.sys = kernel
 	var seen []Action

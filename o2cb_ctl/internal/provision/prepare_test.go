@@ -20,13 +20,12 @@ func (s *script) unprepared() {
 
 func TestInitPrepares(t *testing.T) {
 	for want, change := range map[string]func(*script){
-		"alpha, beta: set kernel.panic=30 and kernel.panic_on_oops=1 in /etc/sysctl.d/": func(*script) {},
-		"alpha, beta: move the settings to /etc/sysconfig/o2cb":                         func(*script) {},
-		"  beta: set kernel.panic_on_oops=1 in":                                         func(s *script) { delete(s.facts["beta"].Unprepared.Sysctls, "kernel.panic") },
-		"alpha, beta: set kernel.panic_on_oops=1 in":                                    func(s *script) { s.facts["alpha"].Settings = "O2CB_FENCE_METHOD=panic\n" },
-		"  beta: set net.ipv4.tcp_wmem='1 2 3' in":                                      func(s *script) { s.facts["beta"].Unprepared.Sysctls["net.ipv4.tcp_wmem"] = "1 2 3" },
-		"reboot it: sysctl":          func(s *script) { s.facts["beta"].Unprepared.BufferFixes = []string{"sysctl"} },
-		"Install the package procps": func(s *script) { s.facts["beta"].NoSysctl = true },
+		"alpha, beta: set kernel.panic=30 and kernel.panic_on_oops=1, so that": func(*script) {},
+		"alpha, beta: move the settings to /etc/sysconfig/o2cb":                func(*script) {},
+		"  beta: set kernel.panic_on_oops=1, so":                               func(s *script) { delete(s.facts["beta"].Unprepared.Sysctls, "kernel.panic") },
+		"alpha, beta: set kernel.panic_on_oops=1, so":                          func(s *script) { s.facts["alpha"].Settings = "O2CB_FENCE_METHOD=panic\n" },
+		"  beta: set net.ipv4.tcp_wmem='1 2 3', so":                            func(s *script) { s.facts["beta"].Unprepared.Sysctls["net.ipv4.tcp_wmem"] = "1 2 3" },
+		"reboot it: sysctl": func(s *script) { s.facts["beta"].Unprepared.BufferFixes = []string{"sysctl"} },
 	} {
 		s := newScript(t)
 		s.r.erase = s.r.disk

@@ -38,7 +38,7 @@ func TestFixesOfMachine(t *testing.T) {
 	d.Gone("has no driver")
 	n.MustShell("umount " + modules)
 
-	n.MustShell("mkdir -p /etc/sysctl.d; sysctl -w kernel.panic=0 kernel.panic_on_oops=0")
+	n.MustShell("mkdir -p /etc/sysctl.d; printf 'kernel.%s=0\\n' panic panic_on_oops >/etc/sysctl.d/site.conf; sysctl -p /etc/sysctl.d/site.conf")
 	d.Follow("does not restart after a kernel panic", wholeFix)
 	d.Follow("after a kernel oops", wholeFix)
 	n.MustShell("sysctl -w kernel.panic=-1; o2cb_ctl configure --no-start --enabled=false --cluster web --if-declared-dead warn")

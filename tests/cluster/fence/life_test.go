@@ -92,12 +92,10 @@ func (s *site) switchOnNodeByNode() {
 	s.awaitReport(s.a, plainDisk, "waiting keys=node0 missing=node1")
 	s.expect(s.a, 1, "o2cb_ctl fence --reserve "+plainDisk, "node node1 uses a volume on sda and has no key")
 	s.expectKeys(s.b, plainDisk, "open [0]")
-	s.run(s.b, "echo 0 > /proc/sys/kernel/panic")
 	s.switchOnByGuide(s.b)
 	for _, n := range s.both {
 		s.awaitReport(n, plainDisk, protectedForBoth)
 	}
-	s.expect(s.b, 0, "cat /proc/sys/kernel/panic; echo -1 > /proc/sys/kernel/panic", "10")
 	s.expectKeys(s.b, plainDisk, "reserved [0 1]")
 	s.expect(s.a, 1, "o2cb_ctl fence --clear "+plainDisk, "storage fencing is on")
 }

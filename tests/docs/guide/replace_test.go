@@ -4,19 +4,17 @@ package guide_test
 
 import (
 	"os"
-	"regexp"
 	"testing"
 
 	"github.com/o2cb-go/o2cb/tests/harness/booted"
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
-	"github.com/o2cb-go/o2cb/tests/harness/repo"
 	"github.com/o2cb-go/o2cb/tests/harness/rig"
 )
 
 const replacePage = "docs/replace.md"
 
 // TestReplace follows docs/replace.md on two machines with systemd that run Debian's ocfs2-tools. It changes one node
-// after the other, with the fixes of doctor and the reboot. Then the first node goes back, and boots once more.
+// after the other, with the reboot. Then the first node goes back, and boots once more.
 func TestReplace(t *testing.T) {
 	rig.Soak(t) // TestPages types the same blocks in CI, and boot.TestLiveUpgrade starts from ocfs2-tools
 	if os.Getuid() != 0 {
@@ -28,7 +26,6 @@ func TestReplace(t *testing.T) {
 	places := map[string][]*lab.Node{}
 	page := booted.Read(t, replacePage, places)
 	reboot, removal := page.Index(t, "o2cb_ctl status"), page.Index(t, "apt remove")
-	warnings := shownWarnings(t)
 
 	for _, n := range c.Nodes() {
 		places["on alpha"] = []*lab.Node{n}
@@ -41,15 +38,13 @@ func TestReplace(t *testing.T) {
 		typeBlocks(0, reboot)
 		n.MustRun("pgrep", "--exact", "o2cb-fence")
 		doctor := rig.Doctor{TB: t, Node: n, Command: "o2cb_ctl doctor --json"}
-		for _, warning := range warnings {
-			n.MustShell(doctor.Advice(warning, "(.+)"))
-		}
+		doctor.Advice("a full send buffer can crash this node", "^(reboot) this node")
 		booted.Await(t, n, "o2cb_ctl doctor | tail -n 2 | grep -x 'status: healthy'")
 
 		booted.Reboot(t, n, "systemd")
 		booted.Await(t, n, "o2cb_ctl status | head -n 1 | grep ^healthy")
 		typeBlocks(reboot, removal)
-		for _, warning := range warnings {
+		for _, warning := range []string{"after a kernel panic", "after a kernel oops", "send buffer", "all users can enter", "barrier=1"} {
 			doctor.Gone(warning)
 		}
 		booted.Together(t, c.Nodes(), readsGreeting)
@@ -63,6 +58,7 @@ func TestReplace(t *testing.T) {
 	alpha.MustShell("! grep -l o2cb-go /sbin/o2cb_ctl /sbin/mount.ocfs2 && " + readsGreeting)
 	booted.Reboot(t, alpha, "systemd")
 	booted.Await(t, alpha, "findmnt --options +barrier=1 /srv/data && "+readsGreeting)
+	alpha.MustShell("grep -x 'kernel.panic_on_oops = 1' /etc/sysctl.d/20-o2cb.conf")
 	booted.Together(t, c.Nodes(), "umount /srv/data")
 	rig.Undamaged(t, alpha, c.Disk(0))
 }
@@ -82,21 +78,4 @@ func startWithCTools(t *testing.T, c *lab.Cluster) {
 		systemctl daemon-reload
 		mount /srv/data`)
 	c.Node(0).MustShell("echo hello >/srv/data/greeting")
-}
-
-// shownWarnings returns the warnings of doctor that the page's table quotes.
-func shownWarnings(t *testing.T) []string {
-	t.Helper()
-	text, err := os.ReadFile(repo.Path(replacePage))
-	if err != nil {
-		t.Fatal(err)
-	}
-	var warnings []string
-	for _, row := range regexp.MustCompile("(?m)^\\| `([^`]+)` \\|").FindAllStringSubmatch(string(text), -1) {
-		warnings = append(warnings, row[1])
-	}
-	if len(warnings) != 3 {
-		t.Fatalf("%s quotes the warnings %q, want three", replacePage, warnings)
-	}
-	return warnings
 }

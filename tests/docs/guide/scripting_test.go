@@ -114,10 +114,7 @@ func (s *scripter) addNode() {
 	if r := s.gamma.Shell("o2cb_ctl -C -i -n other -t node -a cluster=web -a number=9 -a ip_address=192.0.2.99 -a ip_port=7777"); r.Status != 251 {
 		s.Errorf("-C -i without a running cluster: status %d, want 251\n%s", r.Status, r.Stderr)
 	}
-	s.gamma.MustRun("mkdir", "-p", "/etc/sysconfig", "/etc/sysctl.d")
-	for _, file := range []string{"/etc/sysconfig/o2cb", "/etc/default/o2cb", "/etc/sysctl.d/20-o2cb.conf"} {
-		s.gamma.WriteFile(file, s.alpha.Pull(file), 0o644)
-	}
+	s.gamma.WriteFile("/etc/default/o2cb", s.alpha.Pull("/etc/default/o2cb"), 0o644)
 	s.next("service o2cb start")
 	s.joined(s.gamma.Addr())
 	s.becomeHealthy()

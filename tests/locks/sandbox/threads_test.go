@@ -23,9 +23,7 @@ func awaitResult(t *testing.T, n *lab.Node, unit, text string) {
 // The guide's container has Podman's default limit of tasks, and gets new keys while the other node is dead.
 func TestContainerBesideDeadNode(t *testing.T) {
 	rig.Soak(t)
-	// The nodes need the guide's send buffers. The lab masks the unit that sets them.
-	sendBuffers := regexp.MustCompile(`awk .*tcp_wmem.*`).FindString(readFile(t, "docs/guide.md"))
-	c := bootCluster(t, 2, "mkdir -p /etc/sysctl.d && "+sendBuffers, "rm /etc/systemd/system/systemd-sysctl.service")
+	c := bootCluster(t, 2)
 	n := c.Node(0)
 	c.Node(1).MustRun(locker, "release", "shop", "0s")
 	n.MustShell(`tar -C /usr/local/bin -cf /tmp/image.tar locker && podman import --change 'CMD ["/locker", "keys", "shop", "50"]' /tmp/image.tar localhost/mailer`)

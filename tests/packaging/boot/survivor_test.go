@@ -36,24 +36,24 @@ func wantServed(t *testing.T, n *lab.Node) {
 	}
 }
 
-// TestSendBuffer follows the advice of doctor. A program can then be killed with more requests than the default buffer holds.
+// TestSendBuffer: a node that has only booted survives a program that is killed with more requests than the default
+// buffer holds. A smaller buffer of the administrator stays, and doctor reports it.
 func TestSendBuffer(t *testing.T) {
 	t.Parallel()
 	_, n, neighbour := installedIn(t, systemd, lab.Memory("1G"))
 	bootUp(t, systemd, n)
-	n.MustRun("rm", "/etc/systemd/system/systemd-sysctl.service") // the lab masks it
-	n.MustShell("echo 'net.ipv4.tcp_wmem = 8192 32768 8388608' >/etc/sysctl.d/90-site.conf; sysctl -p /etc/sysctl.d/90-site.conf")
-	doctor := rig.Doctor{TB: t, Node: n}
-	doctor.Follow("tcp_wmem is too low", "(.+)")
-	doctor.Advice("a socket of the cluster has only", "^(reboot) this node")
-	rig.ShutDown(t, n, patience, "systemctl", "reboot")
-	bootUp(t, systemd, n)
 	serves(t, systemd, n, neighbour)
+	doctor := rig.Doctor{TB: t, Node: n}
 	doctor.Gone("send buffer")
-	n.MustShell("xargs </proc/sys/net/ipv4/tcp_wmem | grep -x '8192 2097152 8388608'")
-
+	doctor.Gone("after a kernel oops")
 	cutUnderLoad(t, n, neighbour, 1200, 96<<10).Kill(syscall.SIGKILL)
 	wantServed(t, n)
+
+	const site = "/etc/sysctl.d/90-site.conf"
+	n.MustShell("echo 'net.ipv4.tcp_wmem = 8192 32768 8388608' >" + site + "; sysctl -p " + site + "; o2cb_ctl load")
+	doctor.Follow("tcp_wmem is too low", "(.+)")
+	n.MustShell("/lib/systemd/systemd-sysctl --prefix /net/ipv4/tcp_wmem") // as a boot does
+	n.MustShell("xargs </proc/sys/net/ipv4/tcp_wmem | grep -x '8192 2097152 8388608'")
 }
 
 // TestFullSendBuffer keeps a small buffer, so o2cb-fence must close the connection. User Mode Linux cannot do that.

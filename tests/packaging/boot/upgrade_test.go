@@ -25,7 +25,8 @@ func TestLiveUpgrade(t *testing.T) {
 		n.MustRun("/etc/init.d/o2cb", "online", rig.Name)
 	}
 	rig.Format(c)
-	rig.Together(t, c.Nodes(), "mount -t ocfs2 "+c.Disk(0)+" "+mountAt)
+	const options = "nosuid,noatime,dirsync,intr,commit=7,data=writeback,coherency=buffered,errors=panic,noacl"
+	rig.Together(t, c.Nodes(), "mount -t ocfs2 -o "+options+" "+c.Disk(0)+" "+mountAt)
 	before := state(c.Node(0))
 	ours(t, c.Node(0), false)
 
@@ -44,6 +45,7 @@ func TestLiveUpgrade(t *testing.T) {
 	t.Run("refusals", func(t *testing.T) { checkRefusals(t, c.Node(0)) })
 	install(t, c.Node(1), deb)
 	ours(t, c.Node(1), true)
+	isProtected(t, c.Node(1))
 	alive(t, c, "with the last release and today's package")
 	restartsFence(t, c.Node(0), func() { install(t, c.Node(0), deb) })
 	ours(t, c.Node(0), true)
@@ -93,7 +95,8 @@ func TestLiveUpgrade(t *testing.T) {
 		t.Errorf("installation and removal changed\n%s\nto\n%s", before, after)
 	}
 	alive(t, c, "with the C programs again")
-	if after := mountsOf(c)[0]; after != mounts[0] {
+	c.Node(0).MustShell("grep -x 'net.ipv4.tcp_wmem = .* 2097152 .*' /etc/sysctl.d/20-o2cb.conf")
+	if after := mountsOf(c)[0]; after != strings.Replace(mounts[0], ",errors=", ",barrier=1,errors=", 1) {
 		t.Errorf("the mount changed from %q to %q", mounts[0], after)
 	}
 	stop(t, c.Node(0), writers[0])

@@ -46,7 +46,7 @@ func testAfterInit(t *testing.T, root string) {
 	const settings, sysctls = "o2cb_ctl fence; o2cb_ctl service is-enabled; o2cb_ctl export", "cat /proc/sys/kernel/panic /proc/sys/kernel/panic_on_oops"
 	inForce := func(when string) {
 		t.Helper()
-		out := typed(settings+"; o2cb_ctl doctor || true", "Storage fencing   on", "\nenabled\n", "threshold = 21", "a node whose kernel fails restarts")
+		out := typed(settings+"; o2cb_ctl doctor || true", "Storage fencing   on", "\nenabled\n", "threshold = 21", "this node restarts if its kernel fails")
 		if strings.Contains(out, "is ignored") {
 			t.Errorf("%s, there is a warning about the old settings file:\n%s", when, out)
 		}
@@ -64,7 +64,7 @@ func testAfterInit(t *testing.T, root string) {
 	typed("o2cb_ctl configure --no-start --reconnect-delay-ms 2500 --fence-after never")
 	inForce("after an upgrade of ocfs2-tools")
 	booted.Reboot(t, n, name)
-	typed("findmnt /srv/data; "+sysctls, "\n30\n1\n")
+	typed("findmnt /srv/data; "+sysctls, "\n-1\n1\n") // panic=-1 is the administrator's choice now
 	inForce("after a reboot")
 
 	out := typed("sed -i s/THRESHOLD=21/THRESHOLD=61/ /etc/default/o2cb; dpkg-reconfigure ocfs2-tools; o2cb_ctl doctor || true",
@@ -78,8 +78,6 @@ func testAfterInit(t *testing.T, root string) {
 	booted.Reboot(t, n, name)
 	typed("findmnt /srv/data; cat /sys/kernel/config/cluster/web/heartbeat/dead_threshold", "\n21\n")
 	typed("service ocfs2 stop; service o2cb stop; dpkg --install /root/o2cb_*.deb; grep ^O2CB_FENCE_AFTER /etc/sysconfig/o2cb", "O2CB_FENCE_AFTER=never")
-	typed(`rm /etc/sysctl.d/20-o2cb.conf; sysctl kernel.panic=0 kernel.panic_on_oops=0
-		o2cb_ctl doctor | sed -n 's/^ *fix: \(echo kernel.*\)/\1/p' | sh -e; cat /etc/sysctl.d/20-o2cb.conf; `+sysctls,
-		"kernel.panic=30\nkernel.panic_on_oops=1\n30\n1\n")
+	typed("cat /etc/sysctl.d/20-o2cb.conf", "kernel.panic_on_oops = 1\n") // from the removal
 	typed("apt-get -qq purge ocfs2-tools; grep THRESHOLD=21 /etc/sysconfig/o2cb")
 }

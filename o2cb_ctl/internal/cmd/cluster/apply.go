@@ -7,11 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/o2cb-go/o2cb/libo2cb"
+	"github.com/o2cb-go/o2cb/libo2cb/stack"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/front"
 )
@@ -111,11 +113,13 @@ func PrintPreviewed(ctx context.Context, env *front.Env, p *libo2cb.Preview, asJ
 		Findings:         p.Findings,
 		SettingsFindings: p.SettingsFindings,
 	}
-	if !p.Loaded {
-		var err error
-		if would.Stack, err = env.DryRun(false).Load(ctx); err != nil {
-			return err
-		}
+	actions, err := env.DryRun(false).Load(ctx)
+	if err != nil && !p.Loaded {
+		return err
+	}
+	would.Stack = actions
+	if p.Loaded { // it can still lack the kernel's parameters
+		would.Stack = slices.DeleteFunc(actions, func(a stack.Action) bool { return a.Already })
 	}
 	if asJSON {
 		return cli.PrintJSON(env.Std.Out, would)

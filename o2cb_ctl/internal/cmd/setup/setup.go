@@ -34,7 +34,7 @@ func Verbs(env *front.Env) []*cobra.Command {
 			return env.RefuseRoot()
 		}
 	}
-	return append(verbs, newInstallWarnings(env))
+	return append(verbs, newInstallWarnings(env), newAfterInstall(env), newBeforeRemoval(env))
 }
 
 // newInstallWarnings returns the hidden verb that the install scripts of the packages run. doctor prints the

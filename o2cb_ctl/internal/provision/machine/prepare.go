@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"io/fs"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -17,21 +16,19 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 )
 
-// This file prepares a machine before it joins a cluster. It sets sysctls, so that the machine restarts after a
-// failure of its kernel and has large enough TCP send buffers. It also moves the settings to a file that no upgrade
-// of ocfs2-tools rewrites.
+// This file prepares a machine before it joins a cluster. It moves the settings to a file that ocfs2-tools never
+// rewrites, and reports which of the kernel's parameters the start of the cluster will set.
 
 // The files that Prepare writes.
 const (
 	SettingsFile = "/etc/sysconfig/o2cb"
-	SysctlFile   = sysctl.File
-	// debianSettings is rewritten by each upgrade of Debian's ocfs2-tools.
+	// debianSettings is rewritten by dpkg-reconfigure ocfs2-tools, and deleted by a purge of that package.
 	debianSettings = "/etc/default/o2cb"
 )
 
 // Preparation is what a machine needs besides the cluster's configuration.
 type Preparation struct {
-	Sysctls      map[string]string // the values to set, by name
+	Sysctls      map[string]string // the values that the start of the cluster sets, by name; in 0.6.0, Prepare does
 	MoveSettings bool              // to SettingsFile
 	// BufferFixes are commands that enlarge the send buffers, where the administrator has configured smaller ones.
 	BufferFixes []string `json:",omitempty"`
@@ -40,20 +37,9 @@ type Preparation struct {
 // missingPreparation returns what Prepare has to do on this machine.
 func (m *Machine) missingPreparation() Preparation {
 	path, _ := settings.Path(m.root)
-	p := Preparation{Sysctls: map[string]string{}, MoveSettings: path == m.path(debianSettings)}
-	_, err := os.Lstat(m.path(SysctlFile))
-	hasFile := err == nil // the administrator may have emptied it
-	// Never override the administrator: set a value only if no file sets it, and SysctlFile does not exist yet.
-	maySet := func(name string) bool { return !hasFile && sysctl.Source(m.root, name) == "" }
-	for name, value := range map[string]string{"kernel.panic": "30", "kernel.panic_on_oops": "1"} { // as in o2cb(7) of ocfs2-tools
-		if running, _ := smallfile.Read(sysctl.Path(m.root, name)); running == "0" && maySet(name) {
-			p.Sysctls[name] = value
-		}
-	}
+	p := Preparation{Sysctls: sysctl.Missing(m.root, true), MoveSettings: path == m.path(debianSettings)}
 	for name, value := range sysctl.ForSendBuffer(m.root) {
-		if maySet(name) {
-			p.Sysctls[name] = value
-		} else {
+		if p.Sysctls[name] == "" {
 			p.BufferFixes = append(p.BufferFixes, sysctl.Command(m.root, name, value))
 		}
 	}
@@ -61,28 +47,12 @@ func (m *Machine) missingPreparation() Preparation {
 	return p
 }
 
-// Prepare moves the settings, and sets the sysctls now and for each boot.
+// Prepare moves the settings.
 func (m *Machine) Prepare(_ context.Context, p Preparation) error {
 	if p.MoveSettings && m.missingPreparation().MoveSettings {
-		if err := m.moveSettings(); err != nil {
-			return err
-		}
+		return m.moveSettings()
 	}
-	if len(p.Sysctls) == 0 {
-		return nil
-	}
-	text := "# Written by o2cb_ctl, so that the cluster survives the failure of a node. See init in o2cb_ctl(8).\n"
-	for _, name := range slices.Sorted(maps.Keys(p.Sysctls)) {
-		text += name + " = " + p.Sysctls[name] + "\n"
-	}
-	// The file comes first: after a failure, the next run would take a running value for the administrator's.
-	err := m.commit(SysctlFile, text, 0o644)
-	for name, value := range p.Sysctls {
-		if err == nil {
-			err = smallfile.Set(sysctl.Path(m.root, name), value)
-		}
-	}
-	return err
+	return nil
 }
 
 // These texts are for moveSettings.

@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package stack
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/o2cb-go/o2cb/internal/shellword"
+	"github.com/o2cb-go/o2cb/internal/smallfile"
+	"github.com/o2cb-go/o2cb/internal/sysctl"
+	"github.com/o2cb-go/o2cb/libo2cb/settings"
+)
+
+// setParameter is the verb for a parameter of the kernel. The object is NAME=VALUE.
+const setParameter Verb = "set kernel parameter"
+
+// setSysctls lets this node survive the death of another one, and restart when its own kernel fails. It must come before
+// the cluster is registered, because a socket keeps the buffer with which it was created.
+//
+// A failure is only reported: /proc/sys is read-only in a container, and the cluster must start there too.
+func (l *loading) setSysctls() error {
+	set, _, _, err := settings.LoadMachine(l.root)
+	missing := sysctl.Missing(l.root, err == nil && set.RestartsAfterPanic())
+	for _, name := range slices.Sorted(maps.Keys(missing)) {
+		assignment := name + "=" + shellword.Quote(missing[name])
+		if !l.preview {
+			if err := smallfile.Set(sysctl.Path(l.root, name), missing[name]); err != nil {
+				l.done.add(Skip, fmt.Sprintf("%s: %v", assignment, err), false)
+				continue
+			}
+		}
+		l.done.add(setParameter, assignment, false)
+	}
+	return nil
+}

@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package setup
+
+import (
+	"context"
+	"errors"
+	"os"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/o2cb-go/o2cb/internal/shellword"
+	"github.com/o2cb-go/o2cb/internal/sysctl"
+	"github.com/o2cb-go/o2cb/libo2cb"
+	"github.com/o2cb-go/o2cb/libo2cb/settings"
+	"github.com/o2cb-go/o2cb/libo2cb/stack"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/barrier"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/child"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/front"
+)
+
+// This file has the hidden verbs that the scripts of the packages run.
+
+// installTimeout limits each of the two waits of an installation: for another change of the cluster, and for the volumes.
+const installTimeout = 10 * time.Second
+
+// newAfterInstall returns the verb that gives a running node what a boot with this package would give it.
+func newAfterInstall(env *front.Env) *cobra.Command {
+	return &cobra.Command{
+		Use:     "after-install",
+		Short:   "Protect a cluster that runs already (run by the packages)",
+		Hidden:  true,
+		Args:    cobra.NoArgs,
+		PreRunE: func(*cobra.Command, []string) error { return env.RefuseRoot() },
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if !isRunningSystem() {
+				return nil
+			}
+			return errors.Join(loadIfOnline(cmd.Context(), env), addBarriers(cmd.Context(), env))
+		},
+	}
+}
+
+// isRunningSystem is false in a chroot, whose installation must not change the kernel of its host.
+func isRunningSystem() bool {
+	own, ownErr := os.Stat("/")
+	first, firstErr := os.Stat("/proc/1/root")
+	return ownErr == nil && firstErr == nil && os.SameFile(own, first)
+}
+
+// loadIfOnline sets the kernel's parameters and closes dlmfs, if a cluster is online.
+func loadIfOnline(ctx context.Context, env *front.Env) error {
+	if online, err := libo2cb.Watched(); online == nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, installTimeout)
+	defer cancel()
+	actions, err := env.Manager(true).Load(ctx)
+	for _, a := range actions {
+		if a.Verb == stack.Skip {
+			cli.Printf(env.Std.Err, "o2cb: warning: %s\n", a)
+		} else if !a.Already {
+			cli.Printf(env.Std.Out, "o2cb: %s\n", a)
+		}
+	}
+	return err
+}
+
+// addBarriers remounts all volumes at once, so that one that hangs does not hold up the others.
+func addBarriers(ctx context.Context, env *front.Env) error {
+	mounts, err := barrier.Lacking(env.Root)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, installTimeout)
+	defer cancel()
+	errs := make([]error, len(mounts))
+	var remounts sync.WaitGroup
+	for i, m := range mounts {
+		remounts.Go(func() { errs[i] = child.AddBarrier(ctx, env.Root, m.Target) })
+	}
+	remounts.Wait()
+	for i, m := range mounts {
+		target := shellword.Quote(m.Target)
+		switch err := errs[i]; {
+		case err == nil:
+			cli.Printf(env.Std.Out, "o2cb: added barrier=1 to %s, so that synced writes survive a power cut\n", target)
+		case errors.Is(err, context.DeadlineExceeded):
+			cli.Printf(env.Std.Err, "o2cb: warning: the remount of %s with barrier=1 has not ended after %s; check later with: o2cb_ctl doctor\n",
+				target, installTimeout)
+		default:
+			cli.Printf(env.Std.Err, "o2cb: warning: cannot add barrier=1 to %s: %v; unmount it and mount it again\n", target, err)
+		}
+	}
+	return nil
+}
+
+// newBeforeRemoval returns the verb that leaves a node what it needs with ocfs2-tools alone.
+func newBeforeRemoval(env *front.Env) *cobra.Command {
+	return &cobra.Command{
+		Use:    "before-removal",
+		Short:  "Write the kernel's parameters to a file for ocfs2-tools (run by the packages)",
+		Hidden: true,
+		Args:   cobra.NoArgs,
+		RunE: func(*cobra.Command, []string) error {
+			if info, err := os.Stat(env.Path(libo2cb.DefaultConfig)); err != nil || info.Size() == 0 {
+				return nil // this machine is not a node
+			}
+			set, _, _, err := settings.LoadMachine(env.Root)
+			written, err := sysctl.Persist(env.Root, err == nil && set.RestartsAfterPanic())
+			if written {
+				cli.Printf(env.Std.Out, "o2cb: wrote %s, because ocfs2-tools does not set the kernel's parameters\n", sysctl.File)
+			}
+			return err
+		},
+	}
+}
