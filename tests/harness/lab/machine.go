@@ -66,6 +66,15 @@ type hardware struct {
 	lastWords    string   // the file of a store for the kernel's last messages; "" without
 }
 
+// panicOption returns the addition to the kernel's command line. The product would take panic=0 for a choice of the
+// administrator, and a stock machine does not have it.
+func (h hardware) panicOption() string {
+	if h.panicTimeout == 0 {
+		return ""
+	}
+	return fmt.Sprint(" panic=", h.panicTimeout)
+}
+
 // writeInitramfs writes the agent, its modules and its orders.
 func writeInitramfs(path, agent string, modules []string, b *wire.Boot) error {
 	f, err := os.Create(path)

@@ -148,7 +148,7 @@ func (q *qemu) program(h hardware) program {
 		"-kernel", q.kernel, "-initrd", h.initramfs,
 		// Mitigations and the self-tests of ciphers protect nothing here, and are slow to emulate.
 		// With random addresses QEMU would translate the C library again for each program.
-		"-append", fmt.Sprintf("%s quiet panic=%d mitigations=off cryptomgr.notests norandmaps net.ifnames=0 rdinit=/init%s", q.board.boot, h.panicTimeout, q.security),
+		"-append", fmt.Sprintf("%s quiet%s mitigations=off cryptomgr.notests norandmaps net.ifnames=0 rdinit=/init%s", q.board.boot, h.panicOption(), q.security),
 		"-chardev", "stdio,id=console,signal=off", "-serial", "chardev:console",
 		"-device", "virtio-serial-pci",
 		"-chardev", fmt.Sprintf("socket,id=control,fd=%d", controlFD),
