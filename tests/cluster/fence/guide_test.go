@@ -20,5 +20,9 @@ func (s *site) switchOnByGuide(n *lab.Node) {
 	if printed := s.expect(n, 0, check, "STATE"); strings.Contains(printed, "unsupported") {
 		s.Fatalf("%s would skip storage fencing:\n%s", n.Name(), printed)
 	}
-	s.run(n, page.Fencing.Text)
+	commands, err := guide.Section("docs/fencing.md", "Storage fencing")
+	if err != nil || len(commands) != 1 {
+		s.Fatalf("got %q and %v, want one command", commands, err)
+	}
+	s.run(n, commands[0])
 }

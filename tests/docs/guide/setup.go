@@ -21,7 +21,6 @@ type Setup struct {
 	Check      []Block // step 4
 	WithoutSSH []Block // replaces Init, together with the next two
 	CheckDisk  Block   // shows whether the disk supports storage fencing
-	Fencing    Block   // switches storage fencing on
 }
 
 // ReadSetup reads SetupPage. Each of its blocks is in exactly one field.
@@ -43,7 +42,7 @@ func ReadSetup() (Setup, error) {
 		{&s.Install, "## 3. Create the cluster"},
 		{&s.Init, "## 4. Check the cluster"},
 		{&s.Check, "## Without ssh"},
-		{&s.WithoutSSH, "### Switch storage fencing on"},
+		{&s.WithoutSSH, "### Check storage fencing"},
 	} {
 		end := slices.Index(lines, part.end)
 		count := slices.IndexFunc(rest, func(b Block) bool { return b.Line > end })
@@ -53,16 +52,14 @@ func ReadSetup() (Setup, error) {
 		*part.blocks = rest[:count]
 		rest = rest[count:]
 	}
-	if len(rest) != 2 {
-		return Setup{}, fmt.Errorf("%s has %d blocks about storage fencing, want 2", SetupPage, len(rest))
+	if len(rest) != 1 {
+		return Setup{}, fmt.Errorf("%s has %d blocks about storage fencing, want 1", SetupPage, len(rest))
 	}
 	s.CheckDisk = rest[0]
-	s.Fencing = rest[1]
 	return s, nil
 }
 
-// StepsWithoutSSH returns what a reader without ssh types if the disk does not support storage fencing, as the
-// lab's plain disks do not. TestStorageFencing in cluster/fence types the remaining block.
+// StepsWithoutSSH returns what a reader without ssh types.
 func (s Setup) StepsWithoutSSH() []Block {
 	return slices.Concat(s.Install, s.WithoutSSH, []Block{s.CheckDisk}, s.Check)
 }

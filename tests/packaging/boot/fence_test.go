@@ -77,11 +77,10 @@ func checkFenceScript(t *testing.T, n *lab.Node) {
 	n.MustShell(script + "restart && " + script + "stop && rm /usr/sbin/policy-rc.d")
 	n.MustShell(script + "downgrade")
 	if fenceProcess(t, n) != before {
-		t.Error("o2cb-fence was restarted against policy-rc.d, or for a program that has it")
+		t.Error("o2cb-fence was restarted against policy-rc.d, or was stopped by the script of the last release")
 	}
-	// Like an older version, the program of ocfs2-tools lacks the verb.
-	n.MustShell("unshare --mount sh -ec 'mount --bind $(ls /usr/sbin/o2cb_ctl*.ocfs2-tools) /usr/sbin/o2cb_ctl; " + script + "downgrade'")
-	noFence(t, n, "after a downgrade")
+	n.MustShell(script + "stop")
+	noFence(t, n, "after a stop")
 	n.MustShell(script + "restart")
 	fenceProcess(t, n)
 }
