@@ -137,7 +137,7 @@ groups:
           fix: 'Check whether the storage was restarted, and whether it keeps reservations. o2cb_ctl history has the time'
 
       - alert: O2CBFencingFailed
-        expr: o2cb_fence_disk_problem == 1 and on (job, instance) o2cb_storage_fencing_enabled == 1
+        expr: o2cb_fence_disk_problem == 1
         for: 1m
         labels:
           severity: critical

@@ -76,7 +76,7 @@ func (e *examination) withoutStorageFencing(disks []fence.Disk) []Result {
 	}
 	if !hypervisor.IsGuest(e.root) {
 		return []Result{passed(fencingCheck,
-			"storage fencing does not protect all disks; a node that loses the disk resets itself. Do not suspend this machine")}
+			"storage fencing does not protect "+disks[0].Name+", and o2cb_ctl fence says why; a node that loses the disk resets itself. Do not suspend this machine")}
 	}
 	var results []Result
 	for _, d := range disks {

@@ -3,6 +3,11 @@
 package keys
 
 import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 )
@@ -30,6 +35,48 @@ func modeOf(set *settings.Settings) mode {
 	}
 	return automatic
 }
+
+// checkRisk returns why the mode automatic leaves a suitable disk out, or nil.
+func checkRisk(m host.Machine, disk host.Disk, c *cluster.Cluster) error {
+	if err := disk.Risk(); err != nil {
+		return err
+	}
+	contents := disk.Contents()
+	if len(contents) < 2 {
+		return nil
+	}
+	// A volume in the classic format names no cluster. If it belonged to another one, a reservation would fail the
+	// heartbeats of that cluster, and so reset its nodes.
+	used := UsedDevices(m, c)
+	for _, name := range contents {
+		if slices.Contains(used, name) {
+			continue
+		}
+		v, err := m.Volume(name)
+		if err != nil {
+			return err
+		}
+		if v.Superblock().ClusterName == "" {
+			return fmt.Errorf("%s also holds %s, which this node does not use, and which may belong to another cluster", disk.Name, name)
+		}
+	}
+	return nil
+}
+
+// mayBypassHelper reports whether this node can mount a disk without mount.ocfs2, as Docker does. That needs a
+// heartbeat on another disk.
+func mayBypassHelper(m host.Machine, disk host.Disk, c *cluster.Cluster) bool {
+	if c.Mode() != cluster.GlobalHeartbeat {
+		return false
+	}
+	var regions []string
+	for _, r := range host.Regions(c) {
+		regions = append(regions, r.Device)
+	}
+	return !storageOf(m, regions).has(disk)
+}
+
+var errHelperUnused = errors.New("mount.ocfs2 of this version has not mounted it here, so this node might have no key after its next boot")
 
 // readMode returns the mode of a machine. Settings that cannot be read may say false, so they mean off.
 func readMode(m host.Machine) mode {

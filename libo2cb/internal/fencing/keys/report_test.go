@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/watch"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/reservation"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
@@ -62,6 +63,12 @@ func TestReportAndLog(t *testing.T) {
 	deadPath := func(m *machine) { m.sda.paths = []string{"sdx"} }
 	ignores := func(m *machine) { m.sda.ignores = true }
 	risky := func(m *machine) { m.sda.risk = errors.New("it is passed through") }
+	global := func(m *machine) { m.cluster.HeartbeatMode = cluster.GlobalHeartbeat }
+	ownRegion := func(m *machine) { m.beat("sda") }
+	neighbour := func(m *machine) { m.addVolume(m.sda, "sda2") }
+	nameless := func(m *machine) { m.volumes["sda2"].super.ClusterName = "" }
+	usesNeighbour := func(m *machine) { m.mount("sda2") }
+	reserves := []string{registered, "reserved sda"}
 	cleared := func(m *machine) { m.sda.keys, m.sda.reserved = nil, false }
 
 	for name, tt := range map[string]struct {
@@ -107,6 +114,21 @@ func TestReportAndLog(t *testing.T) {
 		"empty, the check fails":    {empty: true, before: steps{unreserve, checkFails}, state: Unsupported, problem: ioError},
 		"empty, the key is dropped": {empty: true, before: steps{unreserve, ignores}, state: Unsupported, problem: "does not keep"},
 		"empty, a foreign key":      {empty: true, before: steps{unreserve, foreignUser}, state: Unsupported, problem: foreign},
+		"empty, a global heartbeat elsewhere": {
+			empty: true, before: steps{unreserve, global},
+			state: Off, problem: "has not mounted", log: []string{"has not mounted"},
+		},
+		"empty, the helper has registered": {empty: true, before: steps{unreserve, global, hasKey}, state: Protected, log: reserves[1:]},
+		"empty, a global heartbeat here":   {empty: true, before: steps{unreserve, global, ownRegion}, state: Protected, log: reserves},
+		"empty, a volume of this cluster":  {empty: true, before: steps{unreserve, neighbour}, state: Protected, log: reserves},
+		"empty, a nameless volume": {
+			empty: true, before: steps{unreserve, neighbour, nameless},
+			state: Off, problem: "another cluster", log: []string{"another cluster"},
+		},
+		"empty, a nameless volume in use": {
+			empty: true, before: steps{unreserve, neighbour, nameless, usesNeighbour},
+			state: Protected, log: reserves,
+		},
 		"empty, cleared": {
 			empty: true, before: steps{hasKey}, later: cleared,
 			state: Waiting, log: []string{registered, "no longer reserved"},

@@ -55,7 +55,7 @@ argument_specs:
         description: The texts of the files in /etc/hanfs, by the names of their packages. Needs o2cb_cltab. No file is removed.
       o2cb_storage_fencing:
         type: bool
-        description: True requires storage fencing, and false leaves it off. By default, a new cluster uses it if the disk supports it.
+        description: True requires storage fencing, and false switches it off. By default, a cluster uses it if the disk supports it.
       o2cb_watchdog_fencing:
         type: raw
         description: >-
