@@ -134,6 +134,7 @@ func judge(f facts) Cluster {
 		}))
 	}
 	c.Problems = append(c.Problems, f.bootProblems...)
+	c.Problems = append(c.Problems, f.copies...)
 	for _, v := range f.settings {
 		c.Problems = append(c.Problems, ownProblem(doctor.Result{
 			Check:   settingsCheck,
