@@ -118,7 +118,7 @@ groups:
           severity: critical
         annotations:
           summary: 'The cluster has declared {{ $labels.instance }} dead, but it still runs and can destroy a volume'
-          fix: 'Power {{ $labels.instance }} off now. Then unmount the volumes on all nodes, and check them with fsck.ocfs2 -f'
+          fix: 'Power {{ $labels.instance }} off now. Then unmount the volumes on all nodes, run tunefs.ocfs2 --fs-features=noindexed-dirs on them, and check them with fsck.ocfs2 -f'
 
       - alert: O2CBReservationLost
         expr: o2cb_fence_disk_state{state="lost"} == 1

@@ -131,7 +131,7 @@ func declaredDead(f fence.Report) []Result {
 		State: Error,
 		Code:  "declared-dead",
 		Found: "the cluster has declared this node dead: " + f.DeclaredDead,
-		Fix:   "poweroff -f -n here, then unmount the volume on all nodes and check it with fsck.ocfs2 -f",
+		Fix:   "poweroff -f -n here, then unmount the volume on all nodes, and type: " + removeIndex("DEVICE") + "; fsck.ocfs2 -f DEVICE",
 	}}
 }
 

@@ -127,7 +127,7 @@ func regionProblems(c *libo2cb.ClusterStatus) []Result {
 				Code:    "sector-sizes-differ",
 				Subject: r.Device,
 				Found:   fmt.Sprintf("%s on %s: %s", r.Name, r.Device, r.Problem),
-				Fix:     "unmount the volume on all nodes now, give them disks with the same sector size (blockdev --getss), and check the volume with fsck.ocfs2 -f",
+				Fix:     "unmount the volume on all nodes now, give them disks with the same sector size (blockdev --getss), and type: " + removeIndex("DEVICE") + "; fsck.ocfs2 -f DEVICE",
 			})
 		case r.Problem != "":
 			results = append(results, Result{

@@ -110,7 +110,7 @@ func volumeResult(v libo2cb.VolumeStatus) Result {
 		Code:    "volume-" + string(v.State),
 		Subject: v.Target,
 		Found:   v.Target + " (" + v.Source + ")",
-		Fix:     "check the disk, unmount the volume on all nodes, then fsck.ocfs2 -f " + v.Source,
+		Fix:     "check the disk, unmount the volume on all nodes, then " + checkCommands(v),
 	}
 	switch {
 	case v.State == libo2cb.VolumeOK:
@@ -148,6 +148,15 @@ func volumeResult(v libo2cb.VolumeStatus) Result {
 	return r
 }
 
+// checkCommands returns how to check a volume for damage.
+func checkCommands(v libo2cb.VolumeStatus) string {
+	fsck := "fsck.ocfs2 -f " + v.Source
+	if isRead := v.Bytes > 0; isRead && !v.Indexed {
+		return fsck
+	}
+	return removeIndex(v.Source) + "; " + fsck // the check is needed even if the damage makes tunefs.ocfs2 fail
+}
+
 // lateMountFix returns the advice for a late mount that is waiting, or "" if there is none.
 func lateMountFix(v libo2cb.VolumeStatus) string {
 	switch v.WaitReason {
@@ -172,6 +181,9 @@ func (e *examination) volumes(ctx context.Context) []Result {
 	var checks sync.WaitGroup
 	for i, v := range e.status.Volumes {
 		results[i] = append([]Result{volumeResult(v)}, diskRisks(v)...)
+		if v.Indexed {
+			results[i] = append(results[i], e.indexRisk(v.Target, v.Source)...)
+		}
 		if v.State == libo2cb.VolumeNotMounted && !v.Mounting {
 			// Each goroutine changes only its own element of results.
 			checks.Go(func() {
@@ -248,6 +260,9 @@ func (e *examination) mountObstacles(ctx context.Context, v libo2cb.VolumeStatus
 			Found:   fmt.Sprintf("%s has slots for only %d of the %d nodes", v.Target, found.MaxSlots, nodes),
 			Fix:     fmt.Sprintf("unmount the volume on all nodes, then type: tunefs.ocfs2 -N %d %s", nodes, found.Device),
 		})
+	}
+	if isUsable && found.Features.Has(volume.IncompatIndexedDirs) {
+		results = append(results, e.indexRisk(v.Target, found.Device)...)
 	}
 	return results
 }

@@ -22,7 +22,7 @@ How to read the tables:
 
 - A kernel has a fault from the version in the first column up to the one in the second.
 - The second column begins with the version of mainline that fixes the fault. The others fix it in their stable series.
-- A series that is not named may have the fault. "next" is a version after 7.3-rc7.
+- A series that is not named may have the fault. "next" is a version after 7.3-rc7 whose number is not known.
 - "none" means that no release had the fix when this version was made. A later kernel may have it: look for the commit in its changelog.
 - The fault that begins with 6.19 was seen on 7.2.7. Its first version is inferred from the date of the commit that caused it.
 - "Seen" means that a test has shown the effect. The other effects are read from the commits.

@@ -193,6 +193,7 @@ func ReadSizes(ctx context.Context, volumes []libo2cb.VolumeStatus) {
 					v.Bytes = read.Size()
 					v.UsedBytes = read.Used
 					v.ReservedBytes = read.Reserved
+					v.Indexed = read.Features.Has(volume.IncompatIndexedDirs)
 				}
 			})
 		}

@@ -70,7 +70,7 @@ func isConflict(text string) bool {
 
 const (
 	checkPause  = "Was the virtual machine paused, moved or saved? Keep that shorter than %s, or take the node offline before."
-	checkVolume = "Unmount the volume on all nodes, and check it with fsck.ocfs2 -f. Also check the data of your programs: fsck does not find every loss. "
+	checkVolume = "Unmount the volume on all nodes, run tunefs.ocfs2 --fs-features=noindexed-dirs on it, and check it with fsck.ocfs2 -f. Also check the data of your programs: fsck does not find every loss. "
 	useFencing  = " Storage fencing prevents the damage. On every node, type: o2cb_ctl configure --storage-fencing"
 )
 

@@ -22,7 +22,7 @@ const (
 
 const (
 	updateKernel  = "Update the kernel. The page kernel-versions.md of the manual lists known faults of OCFS2, by version."
-	checkDamage   = "Unmount the volume on all nodes, and check it with fsck.ocfs2 -f."
+	checkDamage   = "Unmount the volume on all nodes, run tunefs.ocfs2 --fs-features=noindexed-dirs on it, and check it with fsck.ocfs2 -f."
 	checkMemory   = "Find out which program used the memory: the kernel lists the processes in its log."
 	checkLockup   = "The call trace in the log shows where. In a virtual machine, check first whether the host was overloaded."
 	checkHung     = "The call trace in the log shows what the process waited for: often a disk, or a lock that another node holds."

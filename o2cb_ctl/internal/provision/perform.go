@@ -97,6 +97,17 @@ func (p plan) startCluster(ctx context.Context, s *session, nodes []*node) error
 	return nil
 }
 
+// isIndexSafe reports whether all nodes find each name in the index of a folder, whichever node or tool has written it.
+// The index makes large folders faster, but otherwise loses files whose names are not ASCII.
+func isIndexSafe(nodes []*node) bool {
+	allFindBoth, allHaveOne := true, true
+	for _, n := range nodes {
+		allFindBoth = allFindBoth && n.facts.Disk.FindsBothNameHashes
+		allHaveOne = allHaveOne && n.facts.Disk.HasOneNameHash
+	}
+	return allFindBoth || allHaveOne
+}
+
 // provideVolume makes a new volume or takes the existing one, and mounts it.
 func (p plan) provideVolume(ctx context.Context, s *session, nodes []*node) error {
 	r := s.r
@@ -111,6 +122,7 @@ func (p plan) provideVolume(ctx context.Context, s *session, nodes []*node) erro
 			Cluster:   r.cluster,
 			Slots:     p.slots,
 			OnlyEmpty: r.onlyEmpty,
+			KeepIndex: isIndexSafe(nodes),
 		})
 		if err != nil {
 			return err

@@ -83,7 +83,7 @@ func TestDoctorDataRisks(t *testing.T) {
 			t.Errorf("doctor does not say %q:\n%s", want, report)
 		}
 	}
-	n.MustShell("umount /mnt/data && mount -t ocfs2 -o barrier=1 " + c.Disk(0) + " /mnt/data")
+	n.MustShell("umount /mnt/data && tunefs.ocfs2 --fs-features=noindexed-dirs " + c.Disk(0) + " && mount -t ocfs2 -o barrier=1 " + c.Disk(0) + " /mnt/data")
 	if report := n.MustShell(doctor + " | grep '^[a-z]* *volumes'").Stdout; strings.Contains(report, "warning") {
 		t.Errorf("doctor warns after the fixes:\n%s", report)
 	}

@@ -122,6 +122,6 @@ func (s *Service) declaredDead(evidence string) {
 		s.Reset(why)
 	}
 	if isFirst {
-		s.log.Errorf("this node still runs, but %s; power it off now, and check the volumes with fsck.ocfs2", why)
+		s.log.Errorf("this node still runs, but %s; power it off now, run tunefs.ocfs2 --fs-features=noindexed-dirs on the volumes, and check them with fsck.ocfs2", why)
 	}
 }

@@ -244,7 +244,7 @@ If no cluster is online, check only makes sure that there is a volume, and says 
 Exit status:
   0  the volume can be mounted
   1  do not mount it, or it is not there: the reason is printed`,
-		Example: `  o2cb_ctl heartbeat check /dev/sdb1 && fsck.ocfs2 /dev/sdb1`,
+		Example: `  o2cb_ctl heartbeat check /dev/sdb1 && tunefs.ocfs2 -N 8 /dev/sdb1`,
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			device := libo2cb.DeviceTarget(args[0]).Below(env.Root).Device

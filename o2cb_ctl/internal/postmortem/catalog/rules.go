@@ -14,7 +14,7 @@ const (
 	checkNetwork = "Check the network between the nodes, including switches and firewalls."
 	checkPeer    = "Check whether the other node was running at that time, and then the network between the nodes."
 	runDoctor    = "Run o2cb_ctl doctor."
-	runFsck      = "Unmount the volume on all nodes, and check it with fsck.ocfs2 -f."
+	runFsck      = "Unmount the volume on all nodes, run tunefs.ocfs2 --fs-features=noindexed-dirs on it, and check it with fsck.ocfs2 -f."
 	checkKernel  = "Save the log, and run o2cb_ctl doctor to see the known faults of this kernel."
 	checkMemory  = "Check the free memory of this node."
 	readEarlier  = "Read the first error before this line."
@@ -245,7 +245,7 @@ var volumeRules = []rule{
 		"A metadata block has a wrong checksum that OCFS2 could not correct.", runFsck},
 	{ocfs2Only, "CRC32 failed", Damage,
 		"A metadata block has a wrong checksum, and OCFS2 tries to correct it.",
-		"If this repeats, check the disk and run fsck.ocfs2 -f on the unmounted volume."},
+		"If this repeats, check the disk, and run tunefs.ocfs2 --fs-features=noindexed-dirs and fsck.ocfs2 -f on the unmounted volume."},
 	{ocfs2Only, "recorded in journal|needs checking|run fsck.ocfs2|fsck.ocfs2 should be run|Leaking * clusters|" +
 		"new clusters have been added, but", Damage,
 		"An earlier error or an incomplete operation has left the volume in need of a check.", runFsck},

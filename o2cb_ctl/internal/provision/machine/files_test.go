@@ -30,7 +30,7 @@ func TestFormatOnlyEmpty(t *testing.T) {
 		if _, err := f.Mark(t.Context(), Marked{Disk: sdb, Text: "hello", EmptyFor: "web"}); (err != nil) != refused {
 			t.Errorf("data at %d: mark: %v", offset, err)
 		}
-		_, err := f.Format(t.Context(), Formatting{sdb, "data", "web", 4, true})
+		_, err := f.Format(t.Context(), Formatting{Disk: sdb, Label: "data", Cluster: "web", Slots: 4, OnlyEmpty: true})
 		if (err != nil) != refused || refused && !strings.Contains(err.Error(), "no longer empty") {
 			t.Errorf("data at %d: %v", offset, err)
 		}
