@@ -11,7 +11,8 @@
 //   - Another node has removed this node's reservation key from a disk. Package keys reports that.
 //   - Another node has replayed this node's journal (mount.go).
 //   - Another node has written a fence note into this node's heartbeat block (note.go).
-//   - Another node has sent a notice that names one of this node's heartbeats (notice.go, expired.go).
+//   - Another node has sent a notice that names one of this node's heartbeats (notice.go, expired.go). death.go finds
+//     the nodes to which this one sends such a notice.
 //
 // A false reset stops a healthy node. So each check makes sure that its evidence is about this boot, and not about an earlier
 // one, or about the copy of a heartbeat in a snapshot.
