@@ -15,6 +15,7 @@ import (
 	"github.com/o2cb-go/o2cb/internal/libvirt/guestlock"
 	"github.com/o2cb-go/o2cb/internal/startlock"
 	"github.com/o2cb-go/o2cb/internal/trust"
+	"github.com/o2cb-go/o2cb/internal/widetext"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/admission"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
@@ -238,6 +239,7 @@ func wrapperCodes() []codeRule {
 		as[*plan.ApplyError]("E_STEP_FAILED", "a step failed, and those before it were undone unless the message says otherwise"),
 		as[*configfs.Error]("E_KERNEL", "the kernel's configfs refused an operation (see errno)"),
 		as[*conf.EditError]("E_EDIT", "an edit of the configuration was refused"),
+		as[*widetext.NULError]("E_FILE", "the configuration or the settings cannot be read or written (see errno)"),
 		as[*textfile.Error]("E_FILE", "the configuration or the settings cannot be read or written (see errno)"),
 		as[*file.Error]("E_FILE", "the settings cannot be read (see errno)"),
 		as[*volume.Error]("E_DEVICE", "a device cannot be read (see errno)"),
