@@ -204,5 +204,5 @@ func Paths(devices []Device) string {
 
 // Fix is the way out for a volume that is on several disks.
 const Fix = "remove the copy from this machine, or write the device of the volume into /etc/fstab, " +
-	"or give the copy a new UUID while no node has it mounted: tunefs.ocfs2 --cloned-volume COPY; " +
-	"a second path to the same disk is no copy, and a new UUID would damage the volume"
+	"or type tunefs.ocfs2 --cloned-volume COPY while no node has the copy mounted, and then udevadm trigger --settle on each node; " +
+	"never give tunefs.ocfs2 a second path to the volume's own disk, because it would damage the volume"

@@ -5,9 +5,11 @@ package verdict
 import (
 	"context"
 	"fmt"
+	"path"
 	"slices"
 
 	"github.com/o2cb-go/o2cb/internal/fstab"
+	"github.com/o2cb-go/o2cb/internal/procfs"
 	"github.com/o2cb-go/o2cb/libo2cb/doctor"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/child"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/copies"
@@ -26,12 +28,13 @@ func findCopies(ctx context.Context, root string) []Problem {
 	if len(lines) == 0 {
 		return nil
 	}
-	devices, _ := child.DevicesForStatus(ctx) // after an error, nothing is known
-	return copyProblems(root, lines, devices)
+	devices, _ := child.DevicesForStatus(ctx)   // after an error, nothing is known
+	mounts, _ := procfs.New(root).Here("ocfs2") // they only add to the message
+	return copyProblems(root, lines, devices, mounts)
 }
 
 // copyProblems returns a problem for each line whose volume is on several disks.
-func copyProblems(root string, lines []fstab.Line, devices []copies.Device) (all []Problem) {
+func copyProblems(root string, lines []fstab.Line, devices []copies.Device, mounts []procfs.Mount) (all []Problem) {
 	for _, l := range lines {
 		i := slices.IndexFunc(devices, func(d copies.Device) bool { return d.Matches(l) })
 		if i < 0 {
@@ -41,14 +44,18 @@ func copyProblems(root string, lines []fstab.Line, devices []copies.Device) (all
 		if len(others) == 0 {
 			continue
 		}
+		found := fmt.Sprintf("the next boot may not mount %s, because %s is on %s and %s",
+			l.Target, l.Source, devices[i].Path, copies.Paths(others))
+		if m := slices.IndexFunc(mounts, func(m procfs.Mount) bool { return m.Target == path.Clean(l.Target) }); m >= 0 {
+			found += "; this node has mounted " + mounts[m].Source
+		}
 		all = append(all, ownProblem(doctor.Result{
 			Check:   "volumes",
 			State:   doctor.Warning,
 			Code:    "volume-ambiguous",
 			Subject: l.Target,
-			Found: fmt.Sprintf("the next boot may not mount %s, because %s is on %s and %s",
-				l.Target, l.Source, devices[i].Path, copies.Paths(others)),
-			Fix: copies.Fix,
+			Found:   found,
+			Fix:     copies.Fix,
 		}))
 	}
 	return all

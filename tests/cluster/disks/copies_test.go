@@ -41,8 +41,9 @@ func TestCopy(t *testing.T) {
 	refused(t, a, []string{original, backup, "nothing shows", "/etc/fstab", "--cloned-volume"},
 		linkTo(original)+"mount /srv/data", "mount -t ocfs2 /dev/disk/by-label/data /srv/data")
 	a.MustShell("mount " + original + " /srv/data && echo tuesday >/srv/data/book && sync")
-	if status := a.Shell("o2cb_ctl status").Stdout; !strings.Contains(status, "the next boot may not mount /srv/data") {
-		t.Errorf("status does not report the copy:\n%s", status)
+	status := strings.Join(strings.Fields(a.Shell("o2cb_ctl status").Stdout), " ")
+	if !strings.Contains(status, "the next boot may not mount /srv/data") || !strings.Contains(status, "has mounted "+original) {
+		t.Errorf("status does not report the copy and the mounted disk:\n%s", status)
 	}
 
 	refused(t, b, []string{"leads to " + backup, "the cluster uses " + original}, linkTo(backup)+"mount /srv/data")
