@@ -60,10 +60,12 @@ func (p *Placement) PendingFreeze(names, nodes []string) (node string, absent bo
 		}
 		// The freeze of a cluster group needs an answer from its holder.
 		for _, name := range names {
-			if p.view.Groups[name].Holder != node {
+			view := p.view.Groups[name]
+			if view.Holder != node {
 				continue
 			}
-			if absent || report == nil || p.Outcome(p.engineGroup(name)).Stale {
+			// Outcome.Stale is not enough: it is false while a new holder has published nothing.
+			if absent || report == nil || view.Observed != observedMark(view.Desired) {
 				return node, absent
 			}
 		}

@@ -20,11 +20,11 @@ func TestFailbackAwaitsSlowOwner(t *testing.T) {
 		after  time.Duration
 		waits  bool
 	}{
-		"a late report":   {nil, 30 * time.Second, true},
-		"slow checks":     {&member.Report{Unchecked: true}, 30 * time.Second, true},
-		"failed checks":   {&member.Report{}, time.Second, true},
-		"a whole report":  {&member.Report{Mounts: mounts}, time.Second, false},
-		"an older daemon": {nil, 2 * time.Minute, false},
+		"a late report":  {nil, 30 * time.Second, true},
+		"slow checks":    {&member.Report{Unchecked: true}, 30 * time.Second, true},
+		"failed checks":  {&member.Report{}, time.Second, true},
+		"a whole report": {&member.Report{Mounts: mounts}, time.Second, false},
+		"no report":      {nil, 2 * time.Minute, false},
 	} {
 		joined := time.Now()
 		p := &Placement{
