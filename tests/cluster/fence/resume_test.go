@@ -88,6 +88,7 @@ func TestRestoredImage(t *testing.T) {
 	rig.Armed(s, s.b)
 	s.b.ExpectOff()
 	thaw := s.b.Freeze()
+	s.lab.Cut(0, 1) // a notice would wait for the frozen machine, but an image has no later packets
 	s.awaitReplay(time.Now(), 1, 1, s.a)
 
 	s.step("node1 boots again")
