@@ -64,6 +64,9 @@ func TestReleasedPaths(t *testing.T) {
 			t.Errorf("the last release has no %s", pattern)
 		}
 		for _, path := range paths {
+			if info, err := os.Lstat(path); err == nil && info.IsDir() {
+				continue // the folders with programs have their own patterns
+			}
 			path = strings.TrimPrefix(path, was)
 			if info, err := os.Stat(is + path); err != nil || info.Mode()&0o111 == 0 {
 				t.Errorf("%s is not executable any more (%v)", path, err)
