@@ -34,10 +34,9 @@ func TestSupervisor(t *testing.T) {
 		}
 	})
 
-	// An earlier version has left a readable pid file, a user has locked it, and hanfs has switched leases off.
+	// A user cannot lock the pid file to block the next start, and hanfs may have switched leases off.
 	client.kill()
-	client.MustShell("chmod 644 /run/clnbd/pid && echo 0 >/proc/sys/fs/leases-enable")
-	client.Start(lab.Command{Args: []string{"setpriv", "--reuid=65534", "flock", "/run/clnbd/pid", "sh", "-c", "echo locked; sleep 1000"}}).WaitLine("locked")
+	client.MustShell("echo 0 >/proc/sys/fs/leases-enable; setpriv --reuid=65534 flock /run/clnbd/pid true 2>&1 | grep 'Permission denied'")
 	client.supervise()
 
 	for range 2 {
