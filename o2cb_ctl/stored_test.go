@@ -197,7 +197,7 @@ func readStoredMounts(t *testing.T, sample string) string {
 	return fmt.Sprintf("pending: /srv/data %t, /srv/other %t", pending("/srv/data"), pending("/srv/other"))
 }
 
-// What the readers must find in the longer samples.
+// The expected contents of the longer samples.
 const (
 	storedDefinition = `web global, threshold 61, 1m0s 3s 4s
 region 0123456789ABCDEF0123456789ABCDEF

@@ -71,7 +71,7 @@ type deathWatch struct {
 	// dying has the nodes that were still connected while their silence was near the threshold.
 	dying map[int]silentNode
 	// dead has the nodes that were declared dead. An entry stays if its heartbeats run again, because the node has
-	// lost its locks all the same.
+	// already lost its locks.
 	dead map[int]silentNode
 }
 
