@@ -169,7 +169,7 @@ func TestCompletion(t *testing.T) {
 		"clform --t":                                     "--timeout",
 		"clhalt --f":                                     "--force",
 		"clbuild --u":                                    "--undo",
-		"clnbd ":                                         "status check attach detach start stop key serve",
+		"clnbd ":                                         "status check attach detach start stop admit key serve",
 		"clnbd -c ROOT/etc/clnbd.conf detach ":           "data",
 		"clnbd -c ROOT/etc/clnbd.conf status ":           "data logs",
 		"clnbd -c ROOT/etc/clnbd.conf start ":            "client server data logs",

@@ -129,7 +129,7 @@ func (n *negotiation) greet() error {
 	if err := binary.Read(n.conn, binary.BigEndian, &greeting); err != nil {
 		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 			return &Refused{"the server closed the connection before its greeting",
-				"check the server's allowed clients and its connection limit: --shared=0 of qemu-nbd, maxconnections of nbd-server"}
+				"see the server's log, and check its allowed clients and its connection limit: --shared=0 of qemu-nbd, maxconnections of nbd-server"}
 		}
 		return fmt.Errorf("wait for the server's greeting: %w", err)
 	}

@@ -190,7 +190,7 @@ func (p Problem) Matches(r doctor.Result) bool {
 func (c Cluster) AddTo(report doctor.Report) doctor.Report {
 	examined := report.Results
 	report.Results = slices.Clone(examined)
-	for _, p := range slices.Concat(c.Problems, c.publicImages()) {
+	for _, p := range slices.Concat(c.Problems, c.publicDisks()) {
 		if i := slices.IndexFunc(examined, p.Matches); i >= 0 {
 			if len(p.Groups) > 0 || p.inDoubt {
 				report.Results[i].Found = p.Found
@@ -222,9 +222,19 @@ func (c Cluster) AddTo(report doctor.Report) doctor.Report {
 	return report
 }
 
-// publicImages returns the images of clnbd that other users can read. They do not change the verdict.
-func (c Cluster) publicImages() (all []Problem) {
+// publicDisks returns the disks of clnbd that other users can read. They do not change the verdict.
+func (c Cluster) publicDisks() (all []Problem) {
 	for _, s := range cmp.Or(c.Clnbd, &clnbd.Report{}).Servers {
+		if s.OpenUntil != "" {
+			all = append(all, ownProblem(doctor.Result{
+				Check:   disksCheck,
+				State:   doctor.Warning,
+				Code:    "server-open-to-users",
+				Subject: s.ID,
+				Found:   "all users of the allowed machines can read the disk of server " + s.ID + " until it restarts",
+				Fix:     s.OpenUntil,
+			}))
+		}
 		if s.Public {
 			all = append(all, ownProblem(doctor.Result{
 				Check:   disksCheck,

@@ -108,6 +108,10 @@ func TestFilesOfClnbd(t *testing.T) {
 	if r := c.AddTo(doctor.Report{}); c.Verdict != Healthy || r.Warnings != 1 || r.Results[0].Fix != "chmod 600 /srv/data.img" {
 		t.Errorf("a readable image: %s, %+v", c.Verdict, r)
 	}
+	f.clnbd.report.Servers[0] = clnbd.Server{State: clnbd.Running, OpenUntil: "clinit restart disk"}
+	if r := judge(f).AddTo(doctor.Report{}); r.Warnings != 1 || r.Results[0].Fix != "clinit restart disk" {
+		t.Errorf("a server from before an upgrade: %+v", r)
+	}
 	f.clnbd.report.Untrusted = []string{"users other than root can change /etc/clnbd.key"}
 	if c := judge(f); c.Verdict != Degraded {
 		t.Errorf("a user's key file: %s", c.Verdict)

@@ -9,5 +9,5 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	lab.Main(m, map[string]func([]string) int{"write": write, "compare": compare, "stranger": stranger, "front": front, "request": request, "flaky": flaky})
+	lab.Main(m, map[string]func([]string) int{"write": write, "compare": compare, "stranger": stranger, "front": front, "request": request, "flaky": flaky, "occupy": occupy})
 }

@@ -28,10 +28,10 @@ func driverLabel(root string) string {
 
 // dialWithLabel is like tcp.Dial, but gives the socket an SELinux label. If label is "" or the policy refuses it,
 // the socket gets the usual label.
-func dialWithLabel(ctx context.Context, label string, route netip.AddrPort, timeout time.Duration) (conn *net.TCPConn, err error) {
+func dialWithLabel(ctx context.Context, label string, route netip.AddrPort, timeout time.Duration, old ...tcp.Ends) (conn *net.TCPConn, err error) {
 	dial := func() (err error) {
 		// The label applies to the sockets of one thread. A dial to a single address stays on the calling thread.
-		conn, err = tcp.Dial(ctx, route.String(), timeout)
+		conn, err = tcp.Dial(ctx, route.String(), timeout, old...)
 		return err
 	}
 	if label != "" {

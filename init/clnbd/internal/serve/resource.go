@@ -94,6 +94,18 @@ func markRaw(line config.Server) {
 	}
 }
 
+// makePrivate closes an image to other users, who could otherwise read every file of the volume.
+func makePrivate(path string) error {
+	if !lockfile.Public(path) {
+		return nil
+	}
+	info, err := os.Stat(path)
+	if err != nil {
+		return err
+	}
+	return os.Chmod(path, info.Mode()&^0o077)
+}
+
 // syncResource writes a resource's dirty pages to the disk.
 func syncResource(path string) error {
 	f, err := os.Open(path)
@@ -109,11 +121,6 @@ func CheckImages(file *config.File) conf.Findings {
 	var found conf.Findings
 	for _, s := range file.Servers {
 		found = append(found, rootonly.Findings(s.Pos, config.CodeResource, s.Resource, gate.File("/", s))...)
-		if lockfile.Public(s.Resource) {
-			found = append(found, conf.Finding{Pos: s.Pos, Severity: cluster.SeverityWarning, Code: config.CodeResource,
-				Found: "other users can read and lock the image " + s.Resource, Expected: "a file for root only",
-				Mend: "type chmod 600 " + shellword.Quote(s.Resource)})
-		}
 		err := foreignFormat(s.Resource)
 		if err == nil {
 			continue
