@@ -77,6 +77,8 @@ func storedFormats() []storedFormat {
 		{sample: "a765c17/heartbeats", folder: "libo2cb/internal/hbrecord"},
 		{sample: "a765c17/mounts", read: readStoredMounts, want: "pending: /srv/data false, /srv/other true"},
 		{sample: "a765c17/boot", folder: "o2cb_ctl/internal/notify"},
+
+		{sample: "86a7ab5/clients", folder: "init/clnbd/internal/rootport"},
 	}
 }
 
