@@ -177,7 +177,7 @@ func TestLeaseWatch(t *testing.T) {
 
 func TestLeaseRefuses(t *testing.T) {
 	mount := newMount(t)
-	if err := join(t, mount, libo2dlm.JoinOptions{}).Lease("a/b", nil).Campaign(t.Context(), nil); !errors.Is(err, libo2dlm.ErrName) {
+	if err := join(t, mount, libo2dlm.JoinOptions{}).Lease("", nil).Campaign(t.Context(), nil); !errors.Is(err, libo2dlm.ErrName) {
 		t.Errorf("a bad name: %v", err)
 	}
 	only := join(t, mount, libo2dlm.JoinOptions{ExclusiveOnly: true}).Lease("r", nil)

@@ -254,7 +254,7 @@ func TestMutexMisuse(t *testing.T) {
 	if err := only.RLock(t.Context()); !errors.Is(err, errors.ErrUnsupported) {
 		t.Errorf("RLock with ExclusiveOnly returned %v", err)
 	}
-	if err := d.Mutex("a/b", nil).Lock(t.Context()); !errors.Is(err, libo2dlm.ErrName) {
+	if err := d.Mutex("", nil).Lock(t.Context()); !errors.Is(err, libo2dlm.ErrName) {
 		t.Errorf("Lock of a bad name returned %v", err)
 	}
 	l := only.Locker()

@@ -9,6 +9,8 @@ import (
 	"fmt"
 	"path/filepath"
 	"time"
+
+	"github.com/o2cb-go/o2cb/internal/dlmfs"
 )
 
 // ErrCountAhead is returned by Once when the last count is so far ahead that a clock must be wrong.
@@ -16,7 +18,7 @@ var ErrCountAhead = errors.New("the last count is far ahead")
 
 // Once reports true to one caller in the cluster for each n. It reports false to all others, and
 // for an n that is not above the last one. Use it for a job that all nodes start at the same time
-// and only one is to run: n is the time at which the job is due, and name is Name of the job's name.
+// and only one is to run: n is the time at which the job is due, and name is the job's name.
 //
 // The last n is the value of the lock called name, which must have no other use. If that value is
 // lost (see Hold.SetValue), Once can report true for the same n again, so the job must tolerate a
@@ -31,6 +33,7 @@ var ErrCountAhead = errors.New("the last count is far ahead")
 //
 // Once also fails like Lock, and with ErrForeignValue for a lock with another kind of value.
 func (d *Domain) Once(ctx context.Context, name string, n uint64) (first bool, err error) {
+	name = dlmfs.LockName(name)
 	h, err := d.Lock(ctx, name, Exclusive)
 	if err != nil {
 		return false, err

@@ -30,7 +30,7 @@ import (
 // For a name of up to 25 bytes, the gate is ".gate." and the name. For a longer name, it is
 // ".gate#" and the first 25 hexadecimal digits of the name's SHA-256. A gate has no gate.
 func Gate(resource string) string {
-	return dlmfs.Gate(resource)
+	return dlmfs.Gate(dlmfs.LockName(resource))
 }
 
 // queueing says what a request does when the lock is not free.

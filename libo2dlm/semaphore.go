@@ -9,6 +9,8 @@ import (
 	"math/rand/v2"
 	"sync/atomic"
 	"time"
+
+	"github.com/o2cb-go/o2cb/internal/dlmfs"
 )
 
 // Semaphore admits a limited number of holders in the cluster: three backups at a time, for
@@ -48,15 +50,15 @@ const (
 )
 
 // Semaphore returns the semaphore with the given name and n permits. All its users must pass the
-// same n. Its resources are the name with a dot and a number appended (see Name); they must have
-// no other use.
+// same n. Its resources are the name with "/turnstile" appended, and with a dot and a number appended.
+// They must have no other use.
 func (d *Domain) Semaphore(name string, n int) *Semaphore {
+	name = dlmfs.LockName(name)
 	lease := func(name string) *Lease {
 		l := d.Lease(Name(name), &LeaseOptions{PassOn: true, Poll: semaphorePoll})
 		l.anonymous = true
 		return l
 	}
-	// No resource name has a slash, so the turnstile collides with none.
 	s := &Semaphore{domain: d, name: name, turnstile: lease(name + "/turnstile")}
 	for i := range n {
 		s.permits = append(s.permits, lease(fmt.Sprintf("%s.%d", name, i)))

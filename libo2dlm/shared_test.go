@@ -201,7 +201,7 @@ func TestRemove(t *testing.T) {
 	if entries, err := os.ReadDir(filepath.Join(mount, domain)); err != nil || len(entries) != 0 {
 		t.Errorf("left: %v (%v)", entries, err)
 	}
-	if err := d.Remove("a/b"); !errors.Is(err, libo2dlm.ErrName) {
+	if err := d.Remove(""); !errors.Is(err, libo2dlm.ErrName) {
 		t.Errorf("Remove of a bad name returned %v", err)
 	}
 }

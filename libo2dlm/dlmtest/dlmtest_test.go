@@ -205,7 +205,7 @@ func TestLoseValue(t *testing.T) {
 		t.Errorf("a lost value: %v", err)
 	}
 	check(t, h.Release())
-	if err := c.LoseValue(domain, "a/b"); !errors.Is(err, libo2dlm.ErrName) {
+	if err := c.LoseValue(domain, ""); !errors.Is(err, libo2dlm.ErrName) {
 		t.Errorf("an invalid name: %v", err)
 	}
 	if err := c.LoseValue("", resource); !errors.Is(err, libo2dlm.ErrName) {
