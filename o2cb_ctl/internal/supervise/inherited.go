@@ -47,27 +47,38 @@ func RefreshAppends() {
 	}
 }
 
-// RefreshOutput is like [RefreshAppends] for the one stream to which the caller is about to write a message.
-func RefreshOutput(out io.Writer) {
+// AppendsToVolume reports whether out is a file on OCFS2 that is open for appending. A write to such a file is only
+// safe under an exclusive lock: even after a refresh, another node can append before the write.
+func AppendsToVolume(out io.Writer) (is bool) {
 	file, isFile := out.(*os.File)
 	if !isFile {
-		return
+		return false
 	}
 	// File.Fd could make the descriptor blocking, also for other processes.
-	if raw, err := file.SyscallConn(); err == nil {
-		_ = raw.Control(func(fd uintptr) { refreshAppend(int(fd)) })
+	raw, err := file.SyscallConn()
+	if err != nil {
+		return false
 	}
+	_ = raw.Control(func(fd uintptr) {
+		var fs unix.Statfs_t
+		is = appends(int(fd)) && unix.Fstatfs(int(fd), &fs) == nil && fs.Type == unix.OCFS2_SUPER_MAGIC
+	})
+	return is
+}
+
+func appends(fd int) bool {
+	flags, err := unix.FcntlInt(uintptr(fd), unix.F_GETFL, 0)
+	return err == nil && flags&unix.O_APPEND != 0
 }
 
 // refreshAppend ignores errors. If the file is unusable, the write reports that.
 func refreshAppend(fd int) {
-	flags, err := unix.FcntlInt(uintptr(fd), unix.F_GETFL, 0)
-	if err != nil || flags&unix.O_APPEND == 0 {
+	if !appends(fd) {
 		return
 	}
 	// OCFS2 refreshes the size in spite of AT_STATX_DONT_SYNC. NFS obeys that flag, and so does not wait for its server.
 	// The call has no effect on a terminal or a pipe.
-	err = unix.Statx(fd, "", unix.AT_EMPTY_PATH|unix.AT_STATX_DONT_SYNC, unix.STATX_SIZE, new(unix.Statx_t))
+	err := unix.Statx(fd, "", unix.AT_EMPTY_PATH|unix.AT_STATX_DONT_SYNC, unix.STATX_SIZE, new(unix.Statx_t))
 	if errors.Is(err, unix.ENOSYS) || errors.Is(err, unix.EPERM) {
 		// The seccomp filter of an older container runtime denies statx.
 		_ = unix.Fstat(fd, new(unix.Stat_t))

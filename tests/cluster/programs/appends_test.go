@@ -102,15 +102,30 @@ func testAppendsOnce(t *testing.T, c *lab.Cluster, periods int) {
 	expectLines(t, c, path, periods)
 }
 
-// testAppendedMessage: the message of a timeout does not overwrite what the holder has appended.
+// testAppendedMessage: a message without the lock goes to the system log, because it could overwrite the holder's line.
+// A message under the lock goes to the file.
 func testAppendedMessage(t *testing.T, c *lab.Cluster) {
 	path, appenders := openLog(t, c, "2>>")
 	holder, waiter := appenders[0], appenders[1]
+	syslog := c.Node(1).Start(lab.Command{Args: []string{"perl", "-MIO::Socket::UNIX", "-e", receiveLog}})
+	syslog.WaitLine("listening")
 	holder.start(`o2cb_ctl lock jobs busy dash -c 'echo holder >&2; echo written >&9; until [ -e /tmp/release ]; do sleep 0.1; done'`)
 	holder.process.WaitLine("written")
+	waiter.start("o2cb_ctl lock --no-such-flag jobs busy true")
+	waiter.expect(t, 64)
 	waiter.start("o2cb_ctl lock --timeout 0.2 jobs busy true")
 	waiter.expect(t, 1)
+	syslog.WaitLine("not granted within")
 	c.Node(0).MustRun("touch", "/tmp/release")
 	holder.expect(t, 0)
+	waiter.start("o2cb_ctl lock jobs busy /no/such/job")
+	waiter.expect(t, 127)
 	expectLines(t, c, path, 2)
+	if text := c.Node(0).MustRun("cat", path).Stdout; !strings.Contains(text, "/no/such/job") {
+		t.Errorf("the log lacks the message about the missing job:\n%s", text)
+	}
 }
+
+// receiveLog is a system log that prints its messages, and ends after that of a timeout.
+const receiveLog = `$| = 1; $log = IO::Socket::UNIX->new(Type => SOCK_DGRAM, Local => "/dev/log") or die $!; print "listening\n";
+	do { $log->recv($_, 4096); print } until /not granted/; unlink "/dev/log"`

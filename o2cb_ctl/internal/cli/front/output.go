@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"log/syslog"
+	"maps"
 	"os"
 	"os/user"
 	"path/filepath"
@@ -158,8 +159,7 @@ func (c changes) line(who, command string) string {
 	return cli.Visible(logtext.Changed.With(who, strconv.Quote(command), strings.Join(steps, "; ")))
 }
 
-// logChanges writes to the system log what the command has changed in the kernel. It tries the journal, and then
-// syslog. It ignores errors, because a machine without a log must work too.
+// logChanges writes to the system log what the command has changed in the kernel.
 func (env *Env) logChanges() {
 	if len(env.changed) == 0 || env.Root != "/" {
 		return
@@ -167,13 +167,19 @@ func (env *Env) logChanges() {
 	who := person()
 	command := strings.Join(append([]string{filepath.Base(os.Args[0])}, os.Args[1:]...), " ")
 	line := env.changed.line(who, command)
-	fields := map[string]string{
-		"SYSLOG_IDENTIFIER": "o2cb_ctl",
-		"O2CB_EVENT":        "change",
-		"O2CB_CLUSTER":      env.changed[0].Cluster,
-		"O2CB_USER":         who,
-		"O2CB_COMMAND":      command,
-	}
+	SystemLog(line, map[string]string{
+		"O2CB_EVENT":   "change",
+		"O2CB_CLUSTER": env.changed[0].Cluster,
+		"O2CB_USER":    who,
+		"O2CB_COMMAND": command,
+	})
+}
+
+// SystemLog writes a line to the journal, with further fields, or else to syslog. It ignores errors, because a machine
+// without a log must work too.
+func SystemLog(line string, more map[string]string) {
+	fields := map[string]string{"SYSLOG_IDENTIFIER": "o2cb_ctl"}
+	maps.Copy(fields, more)
 	if journal.Send(line, journal.PriNotice, fields) == nil {
 		return
 	}

@@ -33,7 +33,9 @@ func TestNonblockWhileHeartbeatStarts(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer dlmfs.MarkStarting(env.Root)()
-	err := lockOptions{wanted: lockRequest{Nonblock: true}}.run(t.Context(), env, "cron", "job", []string{"true"})
+	verb := newLock(env)
+	verb.SetContext(t.Context())
+	err := lockOptions{wanted: lockRequest{Nonblock: true}}.run(verb, env, "cron", "job", []string{"true"})
 	if failed, _ := errors.AsType[cli.StatusError](err); failed.Status != statusUnavailable || !strings.Contains(err.Error(), "still starting") {
 		t.Errorf("status %d: %v", failed.Status, err)
 	}
