@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 )
@@ -254,4 +255,35 @@ func TestAgentLevels(t *testing.T) {
 	s.finish()
 	s.ask("ro")
 	s.does("another level", "stop a=rw, start a=ro")
+}
+
+// TestRepairBeforeLinkGoes: only the second failed repair in a row fails a cluster group. The return of the link gives it
+// two new attempts.
+func TestRepairBeforeLinkGoes(t *testing.T) {
+	s := newSim(t, withAddress("192.0.2.1/24"))
+	s.group.Hold(false)
+	s.ask("run")
+	s.finish()
+	for i, step := range []struct {
+		repair        func(time.Time) bool
+		fails, broken bool
+	}{
+		{repair: s.group.Repair, fails: true},
+		{repair: s.group.Repair},
+		{repair: s.group.Repair, fails: true},
+		{repair: s.group.Restore, fails: true},
+		{repair: s.group.Repair, fails: true, broken: true},
+	} {
+		s.group.Found(s.group.Lasting()[0].ID, false)
+		step.repair(s.now)
+		if step.fails {
+			s.fail()
+		} else {
+			s.finish()
+		}
+		broken, trouble := s.group.Broken(), s.group.Trouble()
+		if (broken != "") != step.broken || (trouble != "") != step.fails || s.running() != "a" {
+			t.Errorf("step %d: it is broken by %q, its trouble is %q, and %q runs", i, broken, trouble, s.running())
+		}
+	}
 }

@@ -242,6 +242,15 @@ func (e *Engine) Restart(name, back string) {
 	e.apply(name, func(g *group.Group, now time.Time) { g.Restart(back, now) })
 }
 
+// RecentRepairs returns how many of a group's recent restarts were repairs of its addresses.
+func (e *Engine) RecentRepairs(name string, within time.Duration) int {
+	g := e.group(name)
+	if g == nil || len(g.Restarts) == 0 {
+		return 0
+	}
+	return g.Repaired(within, e.Now())
+}
+
 // RecentRestarts returns how often a group or one of its lines was recently restarted after a failure, and the last
 // cause.
 func (e *Engine) RecentRestarts(name string, within time.Duration) (times int, why string) {

@@ -121,6 +121,17 @@ func TestVolumeAndLinkFaults(t *testing.T) {
 				w.t.Errorf("%d restarts; it has the address: %t", crashes, w.nodes[0].has[0].address)
 			}
 		},
+		"a program keeps removing the address": func(w *watched) {
+			for range 10 * 60 {
+				w.nodes[0].has[0].address = false
+				w.with(time.Second)
+				if w.runs(0) > 0 {
+					w.with(5 * time.Minute) // until node0 is a standby again
+					return
+				}
+			}
+			w.t.Error("the group has not moved")
+		},
 		"a switch reboots": func(w *watched) {
 			w.expectUntouched(func() {
 				w.with(10*time.Minute, down, down)
