@@ -186,3 +186,42 @@ func TestCheckAwaitsDatabase(t *testing.T) {
 		}
 	}
 }
+
+// TestCheckStartsServer: a check that leaves a process fails, but only after the group's own daemon has died.
+func TestCheckStartsServer(t *testing.T) {
+	const script, unit = "wait:daemon", "respawn:unit:web.service"
+	for _, tt := range []struct {
+		line                      string
+		seen, dies, spawns, fails bool
+	}{
+		{line: script, seen: true, dies: true, spawns: true, fails: true},
+		{line: unit, seen: true, dies: true, spawns: true, fails: true},
+		{line: script, seen: true, spawns: true},
+		{line: unit, seen: true, spawns: true},
+		{line: script, seen: true, dies: true},
+		{line: unit, seen: true, dies: true},
+		{line: script, dies: true, spawns: true},
+		{line: unit, dies: true, spawns: true},
+	} {
+		s := newSim(t, "web:server:run,:"+tt.line+"\n:::check:web=--retries=1 stay")
+		s.ask("run")
+		s.run(0)
+		server, check := s.group.Runs[0], s.group.Runs[1]
+		s.end(check.ID, 0, false)
+		for _, alive := range []bool{tt.seen, !tt.dies} {
+			if tt.line == unit {
+				s.group.Populated(server.ID, alive)
+			} else {
+				s.group.Found(server.ID, alive)
+			}
+		}
+		s.run(10 * second)
+		if tt.spawns {
+			s.group.Spawned(check.ID)
+		}
+		s.end(check.ID, 0, true)
+		if trouble := s.group.Trouble(); (trouble != "") != tt.fails {
+			t.Errorf("%+v: its trouble is %q", tt, trouble)
+		}
+	}
+}

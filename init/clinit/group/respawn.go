@@ -68,7 +68,7 @@ func (g *Group) serverEnded() bool {
 	if g.hasRun(func(r *Run) bool { return r.Stopped || r.foundNothing() }) {
 		return true
 	}
-	vanished := g.hasRun(func(r *Run) bool { return r.Vanished && r.Daemon })
+	vanished := g.hasRun((*Run).lostDaemon)
 	hasProcess := func(r *Run) bool { return !isCheck(r.Line) && (r.active() || r.Left) }
 	return vanished && !g.hasRun(hasProcess)
 }

@@ -266,6 +266,12 @@ func (p *Place) scope(id ID) scope {
 	return session(main)
 }
 
+// RunsProgram reports whether the cgroup of a run has a process with a name. Without cgroups it returns false.
+func (p *Place) RunsProgram(id ID, name string) bool {
+	hasName := func(pid int) bool { return procfs.Command(procfs.New("/").Process(pid)) == name }
+	return p.Cgroup != "" && slices.ContainsFunc(cgroup(p.cgroup(id)).procs(), hasName)
+}
+
 // Sweep stops the processes in cgroups or sessions that belong to no known run, because their record was lost. It
 // sends SIGTERM, and SIGKILL after half of limit. It waits up to limit for them to exit, and returns the names of
 // these runs.

@@ -168,6 +168,9 @@ func (w *watcher) onUp(ctx context.Context, g *graph, now state) {
 	w.orderDropped = false
 	w.invocation, w.since = now.invocation, now.began
 	w.watchMainPID(now.pid)
+	if o, ok := w.events.(Observer); ok {
+		o.Populated(w.id, now.populated)
+	}
 	w.reportStopped(false)
 }
 

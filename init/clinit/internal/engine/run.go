@@ -170,6 +170,11 @@ func (e events) Said(id process.ID, text string) {
 	})
 }
 
+// Spawned implements Events.
+func (e events) Spawned(id process.ID) {
+	e.deliver(id, func(g *group.Group, _ time.Time) { g.Spawned(id.Number) })
+}
+
 // logCheck logs when a group stops working, or works again. was is the earlier result of Ill.
 func (e *Engine) logCheck(g *group.Group, was string) {
 	switch ill := g.Ill(); {

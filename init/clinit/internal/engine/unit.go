@@ -17,3 +17,8 @@ func (e events) Restarting(id process.ID, crashed bool) {
 		e.Changed()
 	})
 }
+
+// Populated implements unit.Observer.
+func (e events) Populated(id process.ID, populated bool) {
+	e.deliver(id, func(g *group.Group, _ time.Time) { g.Populated(id.Number, populated) })
+}
