@@ -68,6 +68,10 @@ func (p *parser) check(s setting) error {
 		}
 		value = strings.TrimSpace(value[len(option):])
 	}
+	// A command keeps its comment, because only the shell can tell it from a # in quotes.
+	if bare, _ := correctCheck(CutComment(value)); isProbe(bare) {
+		value = CutComment(value)
+	}
 	corrected, fix := correctCheck(value)
 	kind, command, ok := parseCheck(corrected)
 	if !ok {
@@ -150,6 +154,12 @@ func parseCheck(text string) (kind, command string, ok bool) {
 		kind = "command"
 	}
 	return kind, text, true
+}
+
+// isProbe reports whether a check is a URL or a port.
+func isProbe(text string) bool {
+	_, command, _ := parseCheck(text)
+	return strings.HasPrefix(command, builtinPrefix)
 }
 
 // misspeltCheck reports whether the first word of a command resembles an address or an option: htp://…,

@@ -62,6 +62,15 @@ func Brief(f conf.Finding) string {
 // after it.
 const blanks = " \t\r"
 
+// CutComment removes the comment from a text that has no quotes. A comment begins with a # that follows a blank.
+func CutComment(text string) string {
+	at := strings.Index(strings.ReplaceAll(text, "\t", " "), " #")
+	if at < 0 {
+		return text
+	}
+	return strings.TrimRight(text[:at], blanks)
+}
+
 // Load reads the table at path. The error is a *conf.Error and reports only I/O failures, including
 // a missing file. Problems in the text are returned as findings.
 func Load(path string) (*Table, conf.Findings, error) {
@@ -216,6 +225,9 @@ func (p *parser) read(line string) {
 	}
 	if l.Mode == Test {
 		l.Timeout = DefaultTestTimeout
+	}
+	if l.Unit() != "" {
+		l.Command = CutComment(l.Command)
 	}
 
 	// Check the line, and add it to the table only if that finds no error.

@@ -85,7 +85,8 @@ func TestSplit(t *testing.T) {
 site2:a:run,:once:true
  site : a:run,:once:true
 :::cluster:db, site,site2
-:::SERVICE:site
+:::SERVICE:site # not db, site2
+:::service:db,site	# a comment
 :::conflicts:site,db
 :::conflicts:db,site,site2
 :::timeout:site/a=5
@@ -96,12 +97,13 @@ site2:a:run,:once:true
 	const want = `# site:a:run,:once:true
 site2:a:run,:once:true
 :::cluster:db,site2
+:::service:db	# a comment
 :::conflicts:db,site2
 :::check:db=grep site=,site
 :::prefer:db=site
 :::hook:site=1
 `
-	if own, rest := Split(table, "site"); rest != want || len(own) != 7 {
+	if own, rest := Split(table, "site"); rest != want || len(own) != 8 {
 		t.Errorf("got %q and\n%s", own, rest)
 	}
 	if _, rest := Split("site:a:run,:once:true\n", "site"); rest != heading {

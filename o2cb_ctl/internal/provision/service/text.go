@@ -6,6 +6,8 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+
+	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 )
 
 // heading is the first line of a new table. It also replaces a table that has lost its last line, because an empty
@@ -41,6 +43,7 @@ func without(line, group string) (kept string, belongs bool) {
 		return line, false
 	}
 	name, value, _ := strings.Cut(setting, ":")
+	value = cltab.CutComment(value)
 	minGroups := 1 // a setting with fewer remaining groups is removed
 	switch strings.ToLower(strings.TrimSpace(name)) {
 	case "socket", "clstat", "log", "hook": // these settings name no group
