@@ -23,6 +23,8 @@ type LoginError struct {
 	NeedsAnswer bool
 	// NeedsPassword is true if that question is for the password of sudo.
 	NeedsPassword bool
+	// WrongPassword is true if sudo has refused the password that the user has typed.
+	WrongPassword bool
 	// ThroughSudo is true if ssh has refused root, and the user who has typed sudo may have the keys.
 	ThroughSudo bool
 }
@@ -169,10 +171,21 @@ func (h *Host) findPassword(ctx context.Context) error {
 		if h.here {
 			fix = "try: sudo true"
 		}
-		return &LoginError{Host: h.Name, What: "sudo refuses: " + lastLine(err.Error(), nil), Fix: fix}
+		return &LoginError{
+			Host:          h.Name,
+			What:          "sudo refuses: " + lastLine(err.Error(), nil),
+			Fix:           fix,
+			WrongPassword: !refusesUser(err.Error()),
+		}
 	}
 	h.shell.Password.set(h.password)
 	return nil
+}
+
+// refusesUser reports whether a message of sudo or sudo-rs says that the user lacks the right, whatever the password.
+func refusesUser(message string) bool {
+	says := func(words string) bool { return strings.Contains(message, words) }
+	return slices.ContainsFunc([]string{"sudoers", "not allowed", "may not run", "I can't do that"}, says)
 }
 
 func (h *Host) tryPassword(ctx context.Context) error {

@@ -82,3 +82,17 @@ echo "$*" >>`+folder+`/calls; echo 'Host key verification failed.' >&2; exit 255
 		}
 	}
 }
+
+// TestWrongPasswordIsSentOnce: after a wrong password, sudo -S takes the next line for another one. PAM counts each.
+func TestWrongPasswordIsSentOnce(t *testing.T) {
+	s, folder := dial(t, "1000")
+	attempts := filepath.Join(folder, "attempts")
+	replace(t, folder, "sudo", `[ "$1" != -n ] || { echo 'sudo: a password is required'; exit 1; }; cat >>`+attempts+`; exit 1`)
+	s.Password.set("of another node")
+	if _, err := s.Login(t.Context(), "beta", netip.Addr{}); err == nil {
+		t.Fatal("the login has succeeded")
+	}
+	if text, _ := os.ReadFile(attempts); string(text) != "of another node\n" {
+		t.Errorf("sudo has tried these passwords: %q", text)
+	}
+}

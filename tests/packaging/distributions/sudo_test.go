@@ -31,18 +31,57 @@ func TestOrdinaryUser(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		alpha.WriteFile("/home/ann/init", []byte("/usr/sbin/"+strings.Join(command, " ")+" --erase "+c.Disk(0)+"\nstatus=$?\ntouch /tmp/end\nexit $status\n"), 0o644)
-		alpha.WriteFile("/home/ann/type", []byte(`
-			: >/tmp/shown
-			(until grep -q 'Password of sudo' /tmp/shown; do sleep 0.2; done; echo secret; until [ -e /tmp/end ]; do sleep 0.2; done) |
-				script -qefc "sh /home/ann/init" /tmp/shown
-		`), 0o644)
-		r := alpha.RunCommand(lab.Command{Args: []string{"runuser", "-l", "ann", "-c", "bash /home/ann/type"}, Limit: booted.Patience})
-		if r.Status != 0 || strings.Count(r.Stdout, "Password of sudo") != 1 {
-			t.Errorf("status %d: %s%s", r.Status, r.Stdout, r.Stderr)
-		}
-		t.Log(r.Stdout)
+		typeAsAnn(t, alpha, strings.Join(command, " ")+" --erase "+c.Disk(0), 0, "secret")
 		alpha.MustShell("echo hello >/srv/data/greeting")
 		beta.MustShell("grep hello /srv/data/greeting")
+
+		// One wrong password stops clbuild, on either node, and does not lock the account.
+		alpha.WriteFile("/etc/pam.d/sudo", []byte(faillock), 0o644)
+		alpha.WriteFile("/etc/cltab", []byte("web:job:run,:once:true\n"), 0o644)
+		beta.MustShell("echo ann:other | chpasswd")
+		for _, passwords := range [][]string{{"mistyped"}, {"secret", "mistyped"}} {
+			if out := typeAsAnn(t, alpha, "clbuild --yes", 1, passwords...); !strings.Contains(out, "nothing was changed") {
+				t.Errorf("clbuild has continued after the passwords %q", passwords)
+			}
+			beta.MustShell("! grep -s web:job /etc/cltab")
+		}
+		typeAsAnn(t, alpha, "clbuild --yes", 0, "secret", "other")
+		beta.MustShell("grep web:job /etc/cltab")
 	})
+}
+
+// faillock makes sudo lock an account after three failures.
+const faillock = `auth required pam_faillock.so preauth
+auth sufficient pam_unix.so
+auth [default=die] pam_faillock.so authfail
+account required pam_faillock.so
+session required pam_permit.so
+`
+
+// typeAsAnn types a command at a terminal, and answers its questions with the passwords. It returns the output.
+func typeAsAnn(t *testing.T, n *lab.Node, command string, status int, passwords ...string) string {
+	t.Helper()
+	n.MustShell("rm -rf /tmp/end /run/sudo/ts/*")
+	n.WriteFile("/home/ann/command", []byte("/usr/sbin/"+command+"\nstatus=$?\ntouch /tmp/end\nexit $status\n"), 0o644)
+	n.WriteFile("/home/ann/type", []byte(`
+		: >/tmp/shown
+		(
+			answered=0
+			until [ -e /tmp/end ]; do
+				if [ "$(grep -c 'Password of sudo' /tmp/shown)" -gt $answered ]; then
+					echo "$1"
+					shift
+					answered=$((answered + 1))
+				fi
+				sleep 0.2
+			done
+		) | script -qefc "sh /home/ann/command" /tmp/shown
+	`), 0o644)
+	typist := "bash /home/ann/type " + strings.Join(passwords, " ")
+	r := n.RunCommand(lab.Command{Args: []string{"runuser", "-l", "ann", "-c", typist}, Limit: booted.Patience})
+	t.Log(r.Stdout)
+	if r.Status != status || strings.Count(r.Stdout, "Password of sudo") != len(passwords) {
+		t.Errorf("%s: status %d: %s%s", command, r.Status, r.Stdout, r.Stderr)
+	}
+	return r.Stdout
 }

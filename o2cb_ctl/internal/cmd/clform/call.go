@@ -142,17 +142,20 @@ func (c *call) others(ctx context.Context, config build.Config) ([]cluster.Node,
 			rest = append(rest, n)
 		}
 	}
-	c.connect(ctx, rest)
-	return rest, nil
+	return rest, c.connect(ctx, rest)
 }
 
 // connect logs in on the other nodes, one after the other. Commands there need the rights of root.
-func (c *call) connect(ctx context.Context, nodes []cluster.Node) {
+func (c *call) connect(ctx context.Context, nodes []cluster.Node) error {
 	c.logins = map[int]login{c.own.Number: {host: c.sudo}}
 	for _, n := range nodes {
 		host, err := c.shell.Login(ctx, n.Name, n.Address)
+		if err := wrongPassword(err); err != nil {
+			return err
+		}
 		c.logins[n.Number] = login{host, err}
 	}
+	return nil
 }
 
 // login is the connection to a node, or why there is none.

@@ -36,12 +36,24 @@ func (c *call) open(ctx context.Context) (err error) {
 	}
 	name, _, _ = strings.Cut(name, ".")
 	host, err := c.shell.Here(ctx, name)
+	if err := wrongPassword(err); err != nil {
+		return err
+	}
 	if refused, is := errors.AsType[*ssh.LoginError](err); is {
 		c.noSudo = refused // the user may still compare the nodes, and change the others
 		return nil
 	}
 	c.sudo = host
 	return err
+}
+
+// wrongPassword returns an error if a login has failed because of a mistyped password. The program then stops: the
+// user meant all nodes, and would otherwise change only some of them.
+func wrongPassword(loginErr error) error {
+	if refused, is := errors.AsType[*ssh.LoginError](loginErr); is && refused.WrongPassword {
+		return fmt.Errorf("nothing was changed: %w", loginErr)
+	}
+	return nil
 }
 
 // runWithSudo runs one of these programs on this node as root, and returns its output.
