@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 )
 
@@ -33,5 +34,14 @@ func TestWholeFiles(t *testing.T) {
 	}
 	if scripts < 5 {
 		t.Errorf("only %d scripts", scripts)
+	}
+}
+
+// TestInstallKeepsLinks: install -D of uutils 0.7 and 0.8 replaces a symbolic link to the folder with an empty folder.
+func TestInstallKeepsLinks(t *testing.T) {
+	for _, script := range []string{"vendor-scripts/install", "vendor-scripts/deb/postinst", "vendor-scripts/deb/postrm"} {
+		if strings.Contains(textOf(t, script), "install -D") {
+			t.Errorf("%s has install -D: use mkdir -p, and install without that option", script)
+		}
 	}
 }
