@@ -184,11 +184,13 @@ func (w walk) isWritable(place string, mode fs.FileMode) bool {
 var systemFolder = lazy.Regexp(`^/(?:|etc(?:/default|/sysconfig|/hanfs|/ocfs2.*)?|s?bin|run|usr(?:/local)?(?:/s?bin|/lib)?|var(?:/lib(?:/clinit)?)?)$`)
 
 func (w walk) violation(place string, owner int, mode fs.FileMode) *Violation {
+	target, _ := os.Readlink(place) // it is empty unless place is a link
 	return &Violation{
 		Path:   w.path,
 		Place:  place,
 		Owner:  owner,
 		Mode:   mode,
+		target: target,
 		system: systemFolder().MatchString(filepath.Join("/", strings.TrimPrefix(place, w.root))),
 	}
 }
@@ -211,7 +213,8 @@ type Violation struct {
 	Owner int         // the owner of Place if that is the cause, otherwise 0
 	Mode  fs.FileMode // the mode of Place
 
-	system bool // Place is a folder of the system or of this project, which no other user needs to write to
+	target string // where Place leads, if it is a symbolic link
+	system bool   // Place is a folder of the system or of this project, which no other user needs to write to
 }
 
 // Problem says who can change what.
@@ -237,7 +240,8 @@ func (v *Violation) Fix() string {
 	var commands []string
 	switch {
 	case v.Owner != 0 && v.Mode.Type() == fs.ModeSymlink:
-		commands = append(commands, "chown -h root "+place)
+		// With chown -h, uutils before 0.10 would change the folder to which the link leads.
+		commands = append(commands, "ln -sfn -- "+shellword.Quote(v.target)+" "+place)
 	case v.Owner != 0:
 		commands = append(commands, "chown root "+place)
 	case v.isShared():

@@ -153,3 +153,20 @@ func TestAgainstTheKernel(t *testing.T) {
 		t.Errorf("%d paths passed and the user wrote %d of the others, so the trees show too little", len(trusted), changed)
 	}
 }
+
+// TestFixOfALink: the advice replaces the link, and names no program that could change the folder behind it.
+func TestFixOfALink(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("only root can give a link to another user")
+	}
+	root := tree(t, "chmod 1777 etc; mkdir 'opt/my db'; ln -s '../opt/my db' etc/link; chown -h 65534 etc/link")
+	v, is := errors.AsType[*Violation](CheckBelow(root, root+"/etc/link/file"))
+	if !is || strings.Contains(v.Fix(), "chown") {
+		t.Fatalf("got %v", v)
+	}
+	shell(t, "/", v.Fix())
+	target, _ := os.Readlink(root + "/etc/link")
+	if err := CheckBelow(root, root+"/etc/link/file"); err != nil || target != "../opt/my db" {
+		t.Errorf("after %s, the link leads to %q: %v", v.Fix(), target, err)
+	}
+}
