@@ -6,13 +6,14 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"net"
 	"net/netip"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/o2cb-go/o2cb/internal/ifaddr"
 	"github.com/o2cb-go/o2cb/internal/rootpath"
 	"github.com/o2cb-go/o2cb/internal/silent"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
@@ -160,18 +161,8 @@ func (m *Manager) configPath() string { return rootpath.Confine(m.root, m.config
 
 // hostAddresses returns the IPv4 addresses of this host's interfaces.
 func hostAddresses() ([]netip.Prefix, error) {
-	all, err := net.InterfaceAddrs()
-	if err != nil {
-		return nil, err
-	}
-	var prefixes []netip.Prefix
-	for _, a := range all {
-		p, err := netip.ParsePrefix(a.String())
-		if err == nil && p.Addr().Is4() {
-			prefixes = append(prefixes, p)
-		}
-	}
-	return prefixes, nil
+	all, err := ifaddr.All()
+	return slices.DeleteFunc(all, func(p netip.Prefix) bool { return !p.Addr().Is4() }), err
 }
 
 // Types for changing the kernel's cluster. See package operation.

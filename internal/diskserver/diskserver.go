@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/internal/blockdev"
+	"github.com/o2cb-go/o2cb/internal/ifaddr"
 	"github.com/o2cb-go/o2cb/internal/nbdfence"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 )
@@ -35,8 +36,7 @@ func Addresses(root, device string) (all []netip.Addr) {
 
 // Local reports whether an address belongs to this machine. A floating address does while this machine has it.
 func Local(a netip.Addr) bool {
-	own, _ := net.InterfaceAddrs()
-	return a.IsLoopback() || contains(own, a)
+	return a.IsLoopback() || interfaceOf(a) != ""
 }
 
 // Avoids reports whether a device is known to work without the network adapters of a local address: each of its paths
@@ -182,12 +182,6 @@ func readOnce(name string) string {
 }
 
 // contains reports whether a is one of the addresses of some interfaces.
-func contains(all []net.Addr, a netip.Addr) bool {
-	return slices.ContainsFunc(all, func(one net.Addr) bool {
-		prefix, err := netip.ParsePrefix(one.String())
-		return err == nil && prefix.Addr().Unmap() == a.WithZone("").Unmap()
-	})
-}
 
 // sourceFor returns the local address of the route to a server. Connecting a UDP socket sends nothing.
 func sourceFor(server netip.Addr) netip.Addr {
@@ -200,15 +194,7 @@ func sourceFor(server netip.Addr) netip.Addr {
 }
 
 // interfaceOf returns the name of the interface that has a local address, or "".
-func interfaceOf(local netip.Addr) string {
-	all, _ := net.Interfaces()
-	for _, one := range all {
-		if own, _ := one.Addrs(); contains(own, local) {
-			return one.Name
-		}
-	}
-	return ""
-}
+func interfaceOf(local netip.Addr) string { return ifaddr.Interface(local.WithZone("").Unmap()) }
 
 // adapters returns the lowest interfaces below a VLAN, a bond or a bridge, and any other interface itself.
 func adapters(root, name string) (all []string) {

@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/o2cb-go/o2cb/internal/ifaddr"
 	"github.com/o2cb-go/o2cb/internal/ping"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
@@ -76,12 +77,9 @@ func (w *Witness) reload(ctx context.Context, now time.Time) {
 // resolveTargets finds the addresses of the known connections and of the other nodes.
 func (cfg *probeConfig) resolveTargets(ctx context.Context, prev *probeConfig, warn func(string, ...any)) {
 	own := make(map[netip.Addr]string) // addresses that cannot serve as known connections
-	if all, err := net.InterfaceAddrs(); err == nil {
-		for _, a := range all {
-			if p, err := netip.ParsePrefix(a.String()); err == nil {
-				own[p.Addr()] = "this machine"
-			}
-		}
+	all, _ := ifaddr.All()             // after an error there are none
+	for _, p := range all {
+		own[p.Addr()] = "this machine"
 	}
 	for _, n := range cfg.cluster.Nodes {
 		own[n.Address] = "node " + n.Name

@@ -11,11 +11,14 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"net/netip"
 	"os"
 	"os/exec"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/o2cb-go/o2cb/internal/ifaddr"
 )
 
 // Check returns an error if an address must not be added to the named interface now. It accepts an unknown name.
@@ -29,9 +32,9 @@ func Check(name string) error {
 // awaitsCarrier reports whether NetworkManager will configure an interface when its carrier returns. The kernel's flags
 // cannot tell: an empty bridge has no carrier either, and NetworkManager may not have noticed the return yet.
 func awaitsCarrier(link *net.Interface) bool {
-	all, _ := link.Addrs() // after an error there are none
+	all, _ := ifaddr.ByIndex() // after an error there are none
 	// An interface that has an address is not waiting to be configured.
-	if slices.ContainsFunc(all, func(a net.Addr) bool { n, ok := a.(*net.IPNet); return ok && n.IP.IsGlobalUnicast() }) {
+	if slices.ContainsFunc(all[link.Index], func(p netip.Prefix) bool { return p.Addr().IsGlobalUnicast() }) {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second) // D-Bus gives up after 25

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/build"
+	"github.com/o2cb-go/o2cb/internal/ifaddr"
 	"github.com/o2cb-go/o2cb/internal/ping"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 )
@@ -27,10 +28,10 @@ const EmptyTable = "# The groups of clinit: see cltab(5). The daemon also watche
 // FindGateways returns the gateways that answer a ping through the interface with an address. A gateway on another
 // interface would still answer when the cluster's cable is pulled.
 func (m *Machine) FindGateways(_ context.Context, own netip.Addr) ([]netip.Addr, error) {
-	link := interfaceWith(own)
+	link := ifaddr.Interface(own)
 	routes, _ := smallfile.Read(m.path("/proc/net/route")) // without it there is nothing to offer
 	return slices.DeleteFunc(gatewaysOf(routes, link), func(gateway netip.Addr) bool {
-		return interfaceWith(sourceFor(gateway)) != link || !answersPing(gateway)
+		return ifaddr.Interface(sourceFor(gateway)) != link || !answersPing(gateway)
 	}), nil
 }
 
@@ -50,20 +51,6 @@ func gatewaysOf(routes, link string) (gateways []netip.Addr) {
 		}
 	}
 	return gateways
-}
-
-// interfaceWith returns the name of the interface that has an address, or "".
-func interfaceWith(address netip.Addr) string {
-	links, _ := net.Interfaces()
-	for _, link := range links {
-		all, _ := link.Addrs()
-		for _, one := range all {
-			if prefix, err := netip.ParsePrefix(one.String()); err == nil && prefix.Addr() == address {
-				return link.Name
-			}
-		}
-	}
-	return ""
 }
 
 // sourceFor returns the address from which this machine reaches another one. It sends nothing.
