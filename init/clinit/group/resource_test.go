@@ -257,23 +257,27 @@ func TestAgentLevels(t *testing.T) {
 	s.does("another level", "stop a=rw, start a=ro")
 }
 
-// TestRepairBeforeLinkGoes: only the second failed repair in a row fails a cluster group. The return of the link gives it
-// two new attempts.
+// TestRepairBeforeLinkGoes: a cluster group fails only when its repairs have failed for ten seconds. That time begins
+// again when the link returns.
 func TestRepairBeforeLinkGoes(t *testing.T) {
 	s := newSim(t, withAddress("192.0.2.1/24"))
 	s.group.Hold(false)
 	s.ask("run")
 	s.finish()
 	for i, step := range []struct {
+		after         time.Duration
 		repair        func(time.Time) bool
 		fails, broken bool
 	}{
 		{repair: s.group.Repair, fails: true},
-		{repair: s.group.Repair},
-		{repair: s.group.Repair, fails: true},
-		{repair: s.group.Restore, fails: true},
-		{repair: s.group.Repair, fails: true, broken: true},
+		{after: second, repair: s.group.Repair, fails: true},
+		{after: 10 * second, repair: s.group.Repair},
+		{after: time.Minute, repair: s.group.Repair, fails: true},
+		{after: time.Minute, repair: s.group.Restore, fails: true},
+		{after: 5 * second, repair: s.group.Repair, fails: true},
+		{after: 5 * second, repair: s.group.Repair, fails: true, broken: true},
 	} {
+		s.run(step.after)
 		s.group.Found(s.group.Lasting()[0].ID, false)
 		step.repair(s.now)
 		if step.fails {
