@@ -294,7 +294,7 @@ func (w *Wait) outcome(g engine.Group, level string) *Result {
 	}
 	_, cause := w.p.Engine.RecentRestarts(g.Name, 0)
 	failedMeanwhile := g.CheckFailedAt.After(w.start) || crashes >= maxCrashes
-	blockedHere := local && g.Awaits != ""
+	blockedHere := local && (g.Awaits != "" || w.p.FenceTrouble(g.Name) != "")
 	// The first match wins. Certain failures come first, then the reasons to distrust the state, and then the problems
 	// that the state shows.
 	switch {

@@ -93,6 +93,8 @@ type Lease struct {
 	Lost          bool   // the cluster was lost while this daemon held it, so another node soon starts the group
 	MoveRequested bool   // this node was asked to resign
 	NameClash     bool   // when this node last acquired it, another node ran a local group of that name
+	Unfenced      bool   // this daemon holds it, and a dead node may still write to the group's disks
+	FenceFails    bool   // the last attempt to fence that node has failed
 	Holder        string // the node that the others read as its owner; "": none
 	HolderUnknown bool   // it has an owner, and it is not known which
 	Target        string // the node to which the group was told to move; "": none
@@ -238,6 +240,7 @@ const (
 	HasFault      Reason = "a volume or link is lost"
 	DomainSplit   Reason = "the domain is split"
 	ClusterStalls Reason = "the cluster stalls"
+	AwaitsFence   Reason = "waits for the fence"
 
 	// Of libvirt guests.
 	Unprotected   Reason = "no hook"

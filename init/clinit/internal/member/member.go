@@ -68,8 +68,8 @@ type Options struct {
 	Hazard func() string
 	// RunIsFull returns the value for View.RunIsFull. It may be nil.
 	RunIsFull func() bool
-	// Fence returns when no dead node can write to this node's disks; see Confirm in package fence. It may be nil.
-	Fence func(ctx context.Context, report func(string)) error
+	// Fence returns when no dead node can write to some volumes; see ConfirmMounted in package fence. It may be nil.
+	Fence func(ctx context.Context, mountPoints []string, report func(string)) error
 }
 
 // Member is this node's membership in the cluster. It is safe for concurrent use, except that one goroutine must make
@@ -90,7 +90,7 @@ type Member struct {
 	resigning     sync.WaitGroup // the calls of Resign that still run in the background
 	failures      errorlog.Filter
 
-	fencing   fencing       // see awaitFence
+	fences    fences        // see awaitFence
 	members   split.Members // the daemons that have answered before a join; see checkJoin
 	freshJoin atomic.Bool   // this node was outside the domain before the next session
 

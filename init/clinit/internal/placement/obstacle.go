@@ -27,6 +27,8 @@ type Checks struct {
 	Volumes   []member.Volume
 	Mounts    map[string]member.Mount
 	Sums      map[string]string // see member.Report
+
+	GuestVolumes map[string][]string // by guest, the mount points of the volumes that it writes to
 }
 
 // SetChecks replaces the result of the checks. A service that has failed for lack of a volume is cleared once the

@@ -22,6 +22,7 @@ func (p *Placement) SetTroubles(troubles map[string]member.Trouble) { p.troubles
 func (p *Placement) Publish() {
 	plan := member.Plan{
 		Groups:      make(map[string]member.GroupPlan),
+		Volumes:     make(map[string][]string),
 		Table:       p.tableText,
 		Connections: len(p.network.Known),
 		Ordered:     p.table.Ordered(),
@@ -34,6 +35,7 @@ func (p *Placement) Publish() {
 	for _, name := range p.names() {
 		p.updateStatus(name)
 		g := p.groups[name]
+		plan.Volumes[name] = p.volumesOf(name)
 		plan.Groups[name] = member.GroupPlan{
 			Boot:     p.table.Boot[name],
 			Status:   g.status,

@@ -147,6 +147,8 @@ func (m *simMember) Acquire(name string) {
 		m.update(g, func(v *member.Group) {
 			*v = member.Group{Known: v.Known, Desired: v.Desired, Busy: true, Owned: true, Inherited: left, Holder: m.n.name, Target: s.target.text, Offers: v.Offers}
 			v.Abandoned = abandoned
+			v.Unfenced = m.w.fenceError != ""
+			v.FenceError = m.w.fenceError
 			if v.Target == "" {
 				v.Offers = ""
 			}

@@ -116,6 +116,8 @@ type delayedCall struct {
 
 // world is a cluster on a seed.
 type world struct {
+	fenceError string // why the fence fails for each lease that is acquired; "": it succeeds at once
+
 	rng     *rand.Rand
 	now     time.Duration
 	nodes   []node

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/watch"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
+	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
 // This file delays a mount, or the takeover of a service, until no silent node can write to the disks. A node is silent
@@ -48,16 +50,25 @@ func Unconnected(m host.Machine, c *cluster.Cluster) (nodes []int) {
 // device is empty. It removes a key itself when the dead time is over. After each round it calls say, with what it waits
 // for and with the problem of a disk. Both can be empty.
 func AwaitFenced(ctx context.Context, m host.Machine, device string, say func(news, problem string)) error {
+	if device == "" {
+		return AwaitFencedBelow(ctx, m, mountedDevices(m), say)
+	}
+	return awaitFenced(ctx, m, []string{device}, device, say)
+}
+
+// AwaitFencedBelow is like [AwaitFenced] for the devices of some mounted volumes.
+func AwaitFencedBelow(ctx context.Context, m host.Machine, devices []string, say func(news, problem string)) error {
+	return awaitFenced(ctx, m, devices, "", say)
+}
+
+// awaitFenced waits for the disks below devices. mounting is the one that is about to be mounted, or "".
+func awaitFenced(ctx context.Context, m host.Machine, devices []string, mounting string, say func(news, problem string)) error {
 	c, err := m.Cluster()
 	if err != nil {
 		return err
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	devices := []string{device}
-	if device == "" {
-		devices = mountedDevices(m)
-	}
 	w := watch.New(ctx, m, c)
 
 	var pending []*diskWait
@@ -82,7 +93,7 @@ func AwaitFenced(ctx context.Context, m host.Machine, device string, say func(ne
 		var news, problem string
 		var stillPending []*diskWait
 		for _, d := range pending {
-			awaited, err := d.round(ctx, c, device)
+			awaited, err := d.round(ctx, c, mounting)
 			switch {
 			case errors.Is(err, ErrFenced):
 				return err
@@ -129,7 +140,9 @@ func (d *diskWait) round(ctx context.Context, c *cluster.Cluster, device string)
 			return nil, err
 		}
 	}
-	unconnected := Unconnected(d.Machine, c)
+	// A node that an administrator has seen to be off writes nothing, even if the disk refuses to remove its key.
+	unconnected := slices.DeleteFunc(Unconnected(d.Machine, c), d.isConfirmedOff)
+	maps.DeleteFunc(d.lastSilent, func(k key, _ time.Time) bool { return d.isConfirmedOff(k.node()) })
 	d.tracker.loadExpiredBlocks(unconnected)
 
 	// If no node has been silent, the keys do not matter. So a disk that cannot list them delays nothing.
@@ -182,6 +195,16 @@ func (d *diskWait) isSilent(node int, absentAt time.Time) bool {
 		// time. By then the node's kernel has reset it for the stalled heartbeat, unless it was the only live node: see
 		// "What is not protected" in docs/fencing.md.
 		return s.stalled && slices.Contains(d.tracker.slotMap, node)
+	})
+}
+
+// isConfirmedOff reports whether "fence --confirm-off" has ended all heartbeats of a node that count for the disk. The
+// node's next heartbeat overwrites that note, so it cannot excuse a later silence.
+func (d *diskWait) isConfirmedOff(node int) bool {
+	return watch.Ask(d.tracker.Watcher, func(v *watch.View) bool {
+		s, recoverable := d.tracker.measure(v, node, time.Time{})
+		unconfirmed := func(r *watch.Region) bool { return r.Blocks[node].Fence.Cause != volume.Confirmed }
+		return recoverable && !slices.ContainsFunc(s.regions, unconfirmed)
 	})
 }
 

@@ -280,6 +280,36 @@ func TestAwaitFencedOnAllMounts(t *testing.T) {
 	})
 }
 
+// The other node is silent on sda, which refuses to remove its key. Both nodes also use sdb.
+func TestAwaitFencedWhileDiskRefuses(t *testing.T) {
+	const expired = "deadline exceeded"
+	for name, tt := range map[string]struct {
+		device string
+		beats  beats
+		err    string
+	}{
+		"that disk":                {device: "sda", err: expired},
+		"another disk":             {device: "sdb"},
+		"confirmed before":         {device: "sda", beats: beats{until: -1, fence: volume.Confirmed}},
+		"confirmed in the wait":    {device: "sda", beats: beats{fence: volume.Confirmed, delay: 30}},
+		"a watchdog is not enough": {device: "sda", beats: beats{fence: volume.Watchdog}, err: expired},
+	} {
+		play(t, name, func(t *testing.T, m *machine) {
+			ctx, cancel := context.WithTimeout(t.Context(), 40*time.Second)
+			defer cancel()
+			m.useSda()
+			m.register(m.sdb)
+			m.beat("sdb")
+			m.mount("sdb")
+			m.sda.preemptErr = unix.EIO
+			m.volumes["sda"].beats[other] = tt.beats
+			m.volumes["sdb"].beats[other] = beats{}
+			checkError(t, AwaitFencedBelow(ctx, m.self, []string{tt.device}, func(string, string) {}), tt.err)
+			m.sda.expect(t, allKeys)
+		})
+	}
+}
+
 // A late fence of the last boot must not hit this one.
 func TestJoinReplacesOldKey(t *testing.T) {
 	for name, change := range map[string]func(*machine){"reserved": asIs, "unreserved": unreserve} {

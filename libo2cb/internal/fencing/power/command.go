@@ -14,6 +14,7 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fenceagent"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/keys"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/watch"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
@@ -164,6 +165,20 @@ func (c *Command) ConfirmOff(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	err = c.declare(ctx, off, volume.Confirmed)
+	// Services wait while the key is there, and only this command can end that wait. But if this node is fenced itself,
+	// it must recover no other one.
+	refusal, keyStays := errors.AsType[keyError](err)
+	if !keyStays || errors.Is(err, keys.ErrFenced) {
+		return err
+	}
+	c.tell(fmt.Sprintf("warning: %s keeps its key, so it can damage the volumes if it is only paused: %v", c.node.Name, refusal))
+	// The disk may have taken so long that the first proof has expired.
+	off, err = c.awaitSilence(ctx, w, time.Time{}, confirmTime)
+	if err != nil {
+		return err
+	}
+	off.leavesKeys = true
 	return c.declare(ctx, off, volume.Confirmed)
 }
 

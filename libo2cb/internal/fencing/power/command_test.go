@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"os"
 	"testing"
 	"time"
 
@@ -28,6 +29,14 @@ func TestCommands(t *testing.T) {
 	off, confirm := (*Command).Off, (*Command).ConfirmOff
 	test := func(c *Command, ctx context.Context) error { _, _, _, err := c.Test(ctx); return err }
 	dead := func(s *site) { s.diesAfter(-1) }
+	keyStays := func(s *site) { // the record of the disk cannot be read
+		dead(s)
+		s.disks = []host.Disk{{ID: "sda", Name: "sda"}}
+		records := s.self.Path(host.RunDir)
+		if err := errors.Join(os.Remove(records), os.WriteFile(records, nil, 0o600)); err != nil {
+			t.Error(err)
+		}
+	}
 	for name, tt := range map[string]struct {
 		run    func(*Command, context.Context) error
 		node   string
@@ -53,6 +62,8 @@ func TestCommands(t *testing.T) {
 		"off, this node":                     {run: off, node: "alpha", err: "is this node"},
 		"off, offline":                       {run: off, change: func(s *site) { s.cluster = nil }, err: "no cluster"},
 		"confirm a dead node":                {run: confirm, change: dead, cause: volume.Confirmed},
+		"confirm, its key stays":             {run: confirm, change: keyStays, cause: volume.Confirmed},
+		"off, its key stays":                 {run: off, change: keyStays, offs: 1, err: "remove its key from sda"},
 		"confirm, it writes":                 {run: confirm, change: func(s *site) { dead(s); s.beats.resumes = 4 }, err: "writes heartbeats"},
 		"confirm, it answers":                {run: confirm, change: func(s *site) { dead(s); s.pings.resumes = 4 }, err: "answers pings"},
 		"confirm on a stalled disk":          {run: confirm, change: func(s *site) { dead(s); s.ownBeats.until = 2 }, err: "proves nothing"},

@@ -68,7 +68,13 @@ func (v *memoryVolume) beat(sequence, generation uint64) {
 // provenOff returns a proof for two regions, and a function that declares the node dead.
 func provenOff(t *testing.T) (m *memory, last *memoryVolume, declare func() (int, error)) {
 	m = &memory{volumes: map[string]*memoryVolume{"R": {name: "R"}, "S": {name: "S"}}, onKeys: func() {}}
-	p := proof{host.Machine{System: m, Root: t.TempDir()}, 1, m.now, map[cluster.Region]liveness.Block{}, volume.Fence{By: 2, Time: 105, Cause: volume.Command, Drill: 9}, nil}
+	p := proof{
+		Machine: host.Machine{System: m, Root: t.TempDir()},
+		node:    1,
+		at:      m.now,
+		blocks:  map[cluster.Region]liveness.Block{},
+		note:    volume.Fence{By: 2, Time: 105, Cause: volume.Command, Drill: 9},
+	}
 	for name, v := range m.volumes {
 		v.beat(101, 8)
 		p.blocks[region(name)] = liveness.Block{Slot: slotOf(v.raw, 1)}

@@ -47,6 +47,7 @@ type site struct {
 	disconnected       bool
 	reboots            bool // its heartbeat resumes with a new generation
 	writeErr           error
+	disks              []host.Disk   // below each volume
 	wallStep           time.Duration // how far the wall clock is ahead from second 20 on
 
 	// blockInS returns beta's block in a second region, S. See addRegion.
@@ -131,7 +132,7 @@ func (s *site) block() volume.Slot {
 func (s *site) Now() time.Time                                   { return time.Unix(0, 0).Add(time.Since(s.boot)) }
 func (s *site) Sleep(ctx context.Context, d time.Duration) error { return patience.Sleep(ctx, d) }
 func (s *site) Mounts() []host.Mount                             { return nil }
-func (s *site) Below(string) ([]host.Disk, error)                { return nil, nil }
+func (s *site) Below(string) ([]host.Disk, error)                { return s.disks, nil }
 func (s *site) Runs(*cluster.Cluster, string) bool               { return true }
 
 func (s *site) Wall() time.Time {
