@@ -105,8 +105,7 @@ func (c *call) halt(ctx context.Context) error {
 func (c *call) warnOfOutage(ctx context.Context, r clinit.Report) error {
 	names := clinit.Kept(c.client.Config) // frozen groups that run without their daemon
 	for _, g := range r.Groups {
-		runsHere := g.Cluster != nil && g.State != clinit.Configured && g.Summary() == "running"
-		if runsHere && len(g.Cluster.Standby) == 0 {
+		if runsHere(g) && len(g.Cluster.Standby) == 0 {
 			names = append(names, g.Name)
 		}
 	}
@@ -168,7 +167,8 @@ func checkLeft(st libo2cb.Status) error {
 func running(r clinit.Report) []string {
 	var names []string
 	for _, g := range r.Groups {
-		if g.Cluster != nil && g.Cluster.Node != "" {
+		// A daemon that has just restarted runs its groups before it has their leases again.
+		if g.Cluster != nil && (g.Cluster.Node != "" || runsHere(g)) {
 			names = append(names, g.Name)
 		}
 	}
@@ -269,4 +269,9 @@ func (c *call) awaitGroupsStopped(ctx context.Context) error {
 			return err
 		}
 	}
+}
+
+// runsHere reports whether a cluster group runs on this node.
+func runsHere(g clinit.GroupReport) bool {
+	return g.Cluster != nil && g.State != clinit.Configured && g.Summary() == "running"
 }
