@@ -146,6 +146,10 @@ func TestLeaseOfDeadProcess(t *testing.T) {
 			if test.passesOn {
 				eventually(t, "the lease's file is removed", gone)
 				t.Logf("given up %v after the end", time.Since(ended))
+				eventually(t, "the guard's file is removed, so that other nodes see no owner", func() bool {
+					_, err := os.Lstat(file + ".alive")
+					return errors.Is(err, os.ErrNotExist)
+				})
 			} else if time.Sleep(20 * quickly.Poll); gone() {
 				t.Error("the lease has passed on, and what its owner has started may still run")
 			}

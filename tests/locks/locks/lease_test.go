@@ -140,6 +140,21 @@ func testLease(t *testing.T, c *lab.Cluster) {
 	good(t, watcher)
 }
 
+// testLastLeaderKilled: an observer on another node learns of a leader's death, although no candidate takes over.
+func testLastLeaderKilled(t *testing.T, c *lab.Cluster) {
+	leader := c.Node(0).StartSelf("lead", "run")
+	leader.WaitLine("granted")
+	watcher := c.Node(1).StartSelf("watch", "leader")
+	if line := watcher.WaitLine("owner:"); strings.TrimSpace(line) != "owner:" { // the leader publishes no info
+		t.Errorf("beside a live leader: %s", line)
+	}
+	leader.Kill(syscall.SIGKILL)
+	leader.Wait()
+	watcher.WaitLine("owner: nobody")
+	watcher.Kill(syscall.SIGTERM)
+	good(t, watcher)
+}
+
 // testLeaseTwoKilled: an owner is killed, and then a candidate of his node whose request is under way.
 // What the owner has left may still run, so the lease stays with the node.
 func testLeaseTwoKilled(t *testing.T, c *lab.Cluster) {

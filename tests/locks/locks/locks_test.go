@@ -111,6 +111,7 @@ func TestLeases(t *testing.T) {
 	rig.OnlineWithDefaults(t, c)
 	runParts(t, c, []part{
 		{"lease", testLease},
+		{"last leader killed", testLastLeaderKilled},
 		{"lease of two killed", testLeaseTwoKilled},
 		{"leaders", testLeaders},
 		{"page", testPage},
