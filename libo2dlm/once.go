@@ -3,11 +3,11 @@
 package libo2dlm
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"time"
 
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
@@ -20,9 +20,10 @@ var ErrCountAhead = errors.New("the last count is far ahead")
 // for an n that is not above the last one. Use it for a job that all nodes start at the same time
 // and only one is to run: n is the time at which the job is due, and name is the job's name.
 //
-// The last n is the value of the lock called name, which must have no other use. If that value is
-// lost (see Hold.SetValue), Once can report true for the same n again, so the job must tolerate a
-// second run.
+// The last n is the value of the lock called name, which must have no other use. That value can be
+// lost (see Hold.SetValue), so each node that calls Once keeps a copy until it reboots. After a
+// loss, a node that has not seen the last n can report true for it again, so the job must tolerate a
+// second run. [Domain.Remove] also removes this node's copy. With SingleNode there is none.
 //
 // After one call with a clock that is ahead, the job would be skipped until that time has come.
 // Once returns ErrCountAhead instead, and the error says how to recover:
@@ -39,6 +40,11 @@ func (d *Domain) Once(ctx context.Context, name string, n uint64) (first bool, e
 		return false, err
 	}
 	defer func() { err = errors.Join(err, h.Release()) }()
+	local := d.recordCopy(name)
+	if err := restoreRecord(h, local); err != nil {
+		return false, err
+	}
+	defer saveRecord(h, local)
 	value, err := h.Value()
 	switch {
 	case errors.Is(err, ErrValueLost): // there is no last count, so this caller is the first
@@ -52,6 +58,34 @@ func (d *Domain) Once(ctx context.Context, name string, n uint64) (first bool, e
 		}
 	}
 	return true, h.SetValue(binary.LittleEndian.AppendUint64(nil, n))
+}
+
+// recordCopy returns this node's copy of the value of a lock that Once uses.
+func (d *Domain) recordCopy(name string) dlmfs.RecordCopy {
+	if d.singleNode { // a plain file never loses its value
+		return dlmfs.RecordCopy{}
+	}
+	return dlmfs.RecordCopy{Dir: d.claimDir, Domain: d.name, Lock: name}
+}
+
+// restoreRecord replaces a lost value with this node's copy, if there is one.
+func restoreRecord(h *Hold, local dlmfs.RecordCopy) error {
+	block, err := h.RawValue()
+	if err != nil || !dlmfs.IsBlank(block) {
+		return err
+	}
+	if saved, _ := local.Load(); saved != nil {
+		return h.SetRawValue(saved)
+	}
+	return nil
+}
+
+// saveRecord brings this node's copy up to date.
+func saveRecord(h *Hold, local dlmfs.RecordCopy) {
+	saved, _ := local.Load()
+	if block, err := h.RawValue(); err == nil && !bytes.Equal(block, saved) {
+		local.Save(block)
+	}
 }
 
 // minTimeCount is the smallest count that may be a time. Counts that start at 1 can be far apart.
@@ -77,6 +111,6 @@ func (d *Domain) checkCount(name string, n, last uint64) error {
 		return nil
 	}
 	return d.failed(opOnce, name, fmt.Errorf("%w: it is %d, and this one is %d; if they are times, a clock is or was wrong: "+
-		"correct it, stop the programs that use this lock, then type on each node: rm '%s'",
-		ErrCountAhead, last, n, filepath.Join(d.mount, d.name, name)))
+		"correct it, stop the calls of Once for this lock, then call Domain.Remove(%q) on each node",
+		ErrCountAhead, last, n, name))
 }

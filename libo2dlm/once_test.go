@@ -4,11 +4,16 @@ package libo2dlm_test
 
 import (
 	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/o2cb-go/o2cb/internal/fixture"
 	"github.com/o2cb-go/o2cb/libo2dlm"
 )
 
@@ -21,7 +26,7 @@ func TestOnce(t *testing.T) {
 		for range 4 {
 			d := join(t, mount, libo2dlm.JoinOptions{})
 			all.Go(func() {
-				first, err := d.Once(t.Context(), libo2dlm.Name("backup of /srv/web"), due+1)
+				first, err := d.Once(t.Context(), "backup of /srv/web", due+1)
 				if err != nil {
 					t.Error(err)
 				}
@@ -36,7 +41,7 @@ func TestOnce(t *testing.T) {
 		}
 	}
 	d := join(t, mount, libo2dlm.JoinOptions{})
-	if first, err := d.Once(t.Context(), libo2dlm.Name("backup of /srv/web"), 2); first || err != nil {
+	if first, err := d.Once(t.Context(), "backup of /srv/web", 2); first || err != nil {
 		t.Errorf("an earlier count: %v, %v", first, err)
 	}
 }
@@ -63,4 +68,40 @@ func TestOnceAfterFuture(t *testing.T) {
 			}
 		}
 	}
+}
+
+// A node that has seen the last count remembers it after the cluster has lost it, until Remove.
+func TestOnceAfterLoss(t *testing.T) {
+	mount := newMount(t)
+	var nodes []*libo2dlm.Domain
+	for range 2 {
+		d, err := libo2dlm.JoinNode(t.Context(), domain, mount, t.TempDir(), libo2dlm.JoinOptions{NoCache: true})
+		fixture.Must(t, err)
+		defer d.Close()
+		d.PretendCluster()
+		nodes = append(nodes, d)
+	}
+	want := func(when string, d *libo2dlm.Domain, n uint64, wantFirst bool, wantErr error) {
+		t.Helper()
+		if first, err := d.Once(t.Context(), "job", n); first != wantFirst || !errors.Is(err, wantErr) {
+			t.Errorf("%s: Once returned %v, %v", when, first, err)
+		}
+	}
+	now := uint64(time.Now().Unix())
+	want("the first call", nodes[0], now, true, nil)
+	want("the second call", nodes[1], now, false, nil)
+	for _, d := range nodes {
+		fixture.Must(t, os.Truncate(filepath.Join(mount, domain, "job"), 0))
+		want("after a loss", d, now, false, nil)
+	}
+
+	want("with a wrong clock", nodes[0], now+1e6, true, nil)
+	want("after the wrong clock", nodes[1], now+1, false, libo2dlm.ErrCountAhead)
+	if _, err := nodes[1].Once(t.Context(), "job", now+1); !strings.Contains(fmt.Sprint(err), `Domain.Remove("job") on each node`) {
+		t.Errorf("the advice is: %v", err)
+	}
+	for _, d := range nodes {
+		fixture.Must(t, d.Remove("job"))
+	}
+	want("after the advice", nodes[1], now+1, true, nil)
 }

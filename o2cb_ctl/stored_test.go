@@ -78,6 +78,9 @@ func storedFormats() []storedFormat {
 		{sample: "a765c17/mounts", read: readStoredMounts, want: "pending: /srv/data false, /srv/other true"},
 		{sample: "a765c17/boot", folder: "o2cb_ctl/internal/notify"},
 
+		{sample: "3700c06/once", folder: "internal/dlmfs"},
+		{sample: "4b8674f/once", folder: "internal/dlmfs"},
+
 		{sample: "86a7ab5/clients", folder: "init/clnbd/internal/rootport"},
 	}
 }

@@ -80,7 +80,7 @@ func TestLockGroup(t *testing.T) {
 		t.Errorf("the user gets no lease: %s", r.Stderr)
 	}
 
-	// Each member can remove a lock's file, but only its creator a domain. Only root has a local record of --once.
+	// Each member can remove a lock's file, but only its creator a domain. The group shares the copies of the records of --once.
 	n.MustShell(lock(shopUser, "--once=1h shop mine true"))
 	n.MustShell(fmt.Sprintf(`set -e
 		creator='setpriv --reuid=%d --regid=%[1]d --clear-groups' member='setpriv --reuid=%[2]d --regid=%[1]d --clear-groups'
@@ -88,9 +88,7 @@ func TestLockGroup(t *testing.T) {
 		$creator mkdir /dlm/empty
 		$member rmdir /dlm/empty 2>&1 | grep 'not permitted'
 		$creator rmdir /dlm/empty`, shopUser, member))
-	if records := n.MustShell("find /run/o2cb/once -type f").Stdout; strings.Contains(records, "mine") || !strings.Contains(records, "ofroot") {
-		t.Errorf("the local records are:\n%s", records)
-	}
+	n.MustShell(fmt.Sprintf(`cd /run/o2cb/dlm && test "$(stat -c %%a:%%g .once.shop_mine* .once.ofroot_a* | xargs)" = "660:%d 660:%[1]d"`, shopUser))
 
 	// A member's lock outlives the setting, and keeps the cluster from stopping.
 	p := n.Start(lab.Command{Args: []string{"sh", "-c", lock(member, "shop a -- sh -c 'echo held; sleep 1000'")}})

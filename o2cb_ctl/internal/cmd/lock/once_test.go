@@ -93,7 +93,7 @@ func (n onceNode) want(what string, got, want error) {
 
 func TestOnceRecord(t *testing.T) {
 	mount, now := t.TempDir(), time.Now()
-	a, b := onceNode{t, mount, filepath.Join(t.TempDir(), "once")}, onceNode{t, mount, filepath.Join(t.TempDir(), "once")}
+	a, b := onceNode{t, mount, t.TempDir()}, onceNode{t, mount, t.TempDir()}
 	a.want("a command that cannot start", a.ask(now, os.ErrNotExist), os.ErrNotExist)
 	a.want("the next caller", b.ask(now, nil), nil)
 	a.want("after the run", a.ask(now, nil), errDone)
@@ -108,7 +108,7 @@ func TestOnceRecord(t *testing.T) {
 // A reset on one node does not reach the copy of another. If that copy comes back, all callers say so.
 func TestOnceRestoredAfterReset(t *testing.T) {
 	mount, now := t.TempDir(), time.Now()
-	a, b := onceNode{t, mount, filepath.Join(t.TempDir(), "once")}, onceNode{t, mount, filepath.Join(t.TempDir(), "once")}
+	a, b := onceNode{t, mount, t.TempDir()}, onceNode{t, mount, t.TempDir()}
 	reset := func(n onceNode) {
 		d := n.join()
 		defer d.Close()
