@@ -3,6 +3,8 @@
 package dlmfs
 
 import (
+	"bytes"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -11,6 +13,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/o2cb-go/o2cb/internal/fixture"
 )
 
 // A plain directory loses all values at a leave. Every tenth of its 100 locks has a value.
@@ -55,25 +59,52 @@ func TestHandOverOfManyLocks(t *testing.T) {
 	}
 }
 
-func TestSupersedes(t *testing.T) {
-	block := func(magic, token byte) []byte {
+// A handover restores its frame only if that is certain to be the newest.
+func TestHandOverRestoresNoOlderValue(t *testing.T) {
+	frame := func(magic, token byte) []byte {
 		b := make([]byte, BlockSize)
-		b[0], b[frameTokenAt] = magic, token
+		b[0], b[frameFlagsAt], b[frameTokenAt] = magic, 1, token
 		return b
 	}
+	saved, blank := frame(FrameMagic, 5), make([]byte, BlockSize)
+	otherStop := func(domain string) { fixture.File(t, filepath.Join(noticePath(domain), noticeLock), "another stamp") }
 	for name, c := range map[string]struct {
-		current []byte
-		want    bool
+		before, meanwhile func(domain string)
+		current, want     []byte // the block before and after the restore; want is nil if the node must not rejoin
 	}{
-		"lost":                       {block(0, 0), true},
-		"older token":                {block(FrameMagic, 4), true},
-		"same token":                 {block(FrameMagic, 5), false},
-		"newer token":                {block(FrameMagic, 6), false},
-		"written after the loss":     {block(FrameMagic, 0), false},
-		"written by another program": {block('x', 4), false},
+		"lost":                       {current: blank, want: saved},
+		"lower token":                {current: frame(FrameMagic, 4), want: blank},
+		"higher token":               {current: frame(FrameMagic, 6), want: frame(FrameMagic, 6)},
+		"written after the loss":     {current: frame(FrameMagic, 0), want: frame(FrameMagic, 0)},
+		"written by another program": {current: frame('x', 4), want: frame('x', 4)},
+		"another node stops first":   {before: otherStop, current: blank},
+		"another node stops later":   {meanwhile: otherStop, current: blank, want: blank},
+		"a dead node blocks it":      {meanwhile: func(string) { time.Sleep(time.Minute) }, current: blank, want: blank},
 	} {
-		if got := supersedes(block(FrameMagic, 5), c.current); got != c.want {
-			t.Errorf("%s: %v, want %v", name, got, c.want)
+		domain := t.TempDir()
+		fixture.File(t, filepath.Join(domain, "r"), string(saved))
+		if c.before != nil {
+			c.before(domain)
 		}
+		synctest.Test(t, func(t *testing.T) {
+			var got []byte
+			_, err := handOver(domain, func(path string, access int, use func(int, []byte) error) error {
+				if access == unix.O_RDONLY {
+					return withBlock(path, access, use)
+				}
+				if c.meanwhile != nil {
+					c.meanwhile(domain)
+				}
+				fixture.File(t, path, string(c.current))
+				defer func() { got, _ = os.ReadFile(path) }()
+				return withBlock(path, access, use)
+			})
+			if err != nil || !bytes.Equal(got, c.want) {
+				t.Errorf("%s: the block is %x, %v; want %x", name, got, err, c.want)
+			}
+			if _, err := os.Stat(noticePath(domain)); !errors.Is(err, os.ErrNotExist) {
+				t.Errorf("%s: the second domain remains: %v", name, err)
+			}
+		})
 	}
 }

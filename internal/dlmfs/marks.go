@@ -73,7 +73,7 @@ func excludeRequests(domain string) (release func(), err error) {
 	if err != nil {
 		return nil, &fs.PathError{Op: "open", Path: domain, Err: err}
 	}
-	release = func() { _ = Close(dir) }
+	release = func() { _ = unix.Close(dir) } // not this package's Close: the last close of a removed domain blocks
 	// A lock with the length 0 covers all offsets.
 	if err := unix.FcntlFlock(uintptr(dir), linux.F_OFD_SETLK, &unix.Flock_t{Type: unix.F_RDLCK}); err != nil {
 		release()

@@ -48,6 +48,7 @@ func TestMain(m *testing.M) {
 		"poll":       role(poll),
 		"turns":      role(turns),
 		"stamp":      role(stamp),
+		"put":        role(put),
 		"lead":       role(lead),
 		"ungated":    ungated,
 		"try":        try,

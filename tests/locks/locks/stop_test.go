@@ -85,6 +85,67 @@ func TestStoppedNodes(t *testing.T) {
 	t.Run("waiters lose the heartbeat", func(t *testing.T) { testWaitersLoseHeartbeat(t, stays, byUnmount) })
 }
 
+// TestTwoNodesStop: while the first node hands a value over, the second writes a newer one, and stops too.
+func TestTwoNodesStop(t *testing.T) {
+	rig.Soak(t)
+	c := lab.Start(t, lab.Nodes(3), lab.Disk("data", "64M"))
+	rig.Load(t, c)
+	rig.OnlineWithDefaults(t, c)
+	rig.Format(c)
+	tool, first, second, stays := rig.Tool(t, "o2cb_ctl"), c.Node(0), c.Node(1), c.Node(2)
+	var starts []*lab.Process
+	for _, n := range c.Nodes() {
+		starts = append(starts, n.Start(lab.Command{Args: []string{tool, "heartbeat", "start", c.Disk(0)}}))
+	}
+	for _, p := range starts {
+		good(t, p)
+	}
+	// The first user of a lock is its master. The order of the others decides which node succeeds it.
+	users := map[string][]*lab.Node{"a": {first, second, stays, first}, "b": {first, stays, second, first}}
+	for name, order := range users {
+		for _, n := range order {
+			mustSelf(t, n, "put", name, "old")
+		}
+	}
+	stop := lab.Command{Args: []string{tool, "heartbeat", "stop", c.Disk(0)}}
+	stopUntilLeft := func(number int) *lab.Process {
+		p := c.Node(number).Start(stop)
+		stays.MustShell(fmt.Sprintf("until dmesg | grep -q 'Node %d leaves domain %s '; do sleep 0.1; done", number, domain))
+		return p
+	}
+	firstStop := stopUntilLeft(0)
+	firstStop.Kill(syscall.SIGSTOP) // it must join again after the second node has left, and before that one joins again
+	for name := range users {
+		mustSelf(t, second, "put", name, "new")
+	}
+	secondStop := stopUntilLeft(1)
+	secondStop.Kill(syscall.SIGSTOP)
+	firstStop.Kill(syscall.SIGCONT)
+	good(t, firstStop)
+	secondStop.Kill(syscall.SIGCONT)
+	good(t, secondStop)
+	for name := range users {
+		value, _, _ := strings.Cut(stays.RunSelf("stamp", name).Stdout, " ")
+		if value != "new" && value != "lost" {
+			t.Errorf("after both stops, the value of %s is %q", name, value)
+		}
+	}
+	for _, n := range []*lab.Node{first, second} {
+		if domains := n.MustRun("ls", "/dlm").Stdout; domains != "" {
+			t.Errorf("%s is still in %s", n.Name(), domains)
+		}
+	}
+}
+
+// put RESOURCE VALUE sets a lock's value, and issues no token.
+func put(d *libo2dlm.Domain, args []string) error {
+	h, err := d.Lock(context.Background(), args[0], libo2dlm.Exclusive)
+	if err != nil {
+		return err
+	}
+	return errors.Join(h.SetValue([]byte(args[1])), h.Release())
+}
+
 // once runs lock --once with a period of ten years, so that none ends during the test.
 func once(t *testing.T, n *lab.Node, args ...string) lab.Result {
 	return n.Run(rig.Tool(t, "o2cb_ctl"), append([]string{"lock", "--once=87600h"}, args...)...)
