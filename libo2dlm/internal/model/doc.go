@@ -11,6 +11,7 @@
 //
 //   - The gate is an ideal lock between nodes.
 //   - A call takes its claim and its marks in one step. A second, small model checks the steps of the marks.
+//   - A test of a flag can have any result. A third model checks that flags hold the right requests back.
 //   - A conversion down or a cancel is one step at the master, so fault 2 of docs/kernel-faults.md cannot occur.
 //   - No node dies, no lock changes its master, and the fair queue is left out.
 package model

@@ -8,6 +8,7 @@ type program struct {
 	run      int  // processes of a node with the same number share a claim file
 	isolated bool // it cannot open a claim file
 	unmarked bool // it sets no marks, and as a candidate it removes no file
+	released bool // it follows 0.6.0: it closes the gate at its grant, and tests no flag
 	foreign  bool // it reads the file as a backup does: without claim, mark, gate or flock
 }
 
@@ -29,6 +30,7 @@ type step uint8
 const (
 	idle step = iota // no call is in progress, but the process may hold the lock
 	atGate
+	atFlag // it has the gate, and may give up before it requests the lock
 	opens
 	sends
 	isRefused
@@ -49,7 +51,8 @@ type process struct {
 	held        level // of its descriptor that has the flock
 	claim       level
 	nonblocking bool
-	hasGate     bool
+	hasGate     bool // also that of a young exclusive hold
+	wantsGate   bool // although it requests Shared
 	isNew       bool // the call opens the lock Shared first, see lockdir.IsNew
 	abandoned   bool // the caller of the upgrade has left
 }
@@ -99,6 +102,7 @@ var starts = []start{
 	{"requests Exclusive", process{level: exclusive, claim: exclusive}},
 	{"tries Shared", process{level: shared, claim: exclusive, nonblocking: true}},
 	{"tries Shared with Fair", process{level: shared, claim: shared, nonblocking: true}},
+	{"requests Shared for a try", process{level: shared, claim: shared, wantsGate: true}},
 	{"tries Exclusive", process{level: exclusive, claim: exclusive, nonblocking: true}},
 	{"removes", process{call: remove, level: shared, claim: exclusive, nonblocking: true}},
 	{"tries an upgrade", process{call: upgrade, held: shared, level: exclusive, claim: exclusive, nonblocking: true}},
@@ -145,9 +149,10 @@ func (w *world) begin(i int, p process) bool {
 	unknown := w.nodes[self.node].level == none
 	p.isNew = unknown && !p.nonblocking && !self.foreign
 	skipsGate := w.noGate || w.lease || w.newNameSkipsGate && unknown && p.nonblocking
-	if p.step = opens; (p.level == exclusive || p.isNew) && !skipsGate {
+	if p.step = opens; (p.level == exclusive || p.isNew || p.wantsGate) && !skipsGate {
 		p.step = atGate
 	}
+	p.wantsGate = false
 	w.processes[i], w.calls = p, min(w.calls+1, w.maxCalls)
 	return true
 }
@@ -188,7 +193,19 @@ func (w *world) advance(i int) (action string) {
 			}
 		}
 		p.step, p.hasGate = opens, true
+		if p.call == lock && !p.nonblocking && !w.programs[i].released {
+			p.step = atFlag
+		}
 		return "takes the gate"
+	case atFlag:
+		p.step = opens
+		return "finds no flag"
+	case idle:
+		if !p.hasGate {
+			return ""
+		}
+		p.hasGate = false
+		return "raises its flag, and closes the gate"
 	case hasOpened:
 		return w.afterOpen(i)
 	case locksDirectory:
@@ -226,7 +243,9 @@ func (w *world) afterOpen(i int) (action string) {
 		if p.held != none {
 			n.close(p.held)
 		}
+		keepsGate := p.hasGate && p.call == lock && p.level == exclusive && !w.programs[i].released
 		p.endCall(p.level)
+		p.hasGate = keepsGate
 		return "holds the lock"
 	case p.nonblocking:
 		n.close(p.level)
@@ -250,6 +269,9 @@ func (w *world) flockIsBusy(i int) bool {
 func (w *world) release(i int) (action string) {
 	p := &w.processes[i]
 	switch {
+	case p.step == atFlag:
+		p.endCall(none)
+		return "finds a flag, and gives up"
 	case p.held == none:
 		return ""
 	case p.call == upgrade && p.step == atGate:
@@ -265,7 +287,7 @@ func (w *world) release(i int) (action string) {
 		return "resigns"
 	}
 	if p.held = none; p.step == idle {
-		p.claim = none
+		p.claim, p.hasGate = none, false
 	}
 	return "releases"
 }

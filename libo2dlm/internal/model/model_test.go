@@ -95,6 +95,9 @@ var (
 	// A program that is alone on its node needs no marks, and has fewer states without them.
 	second = program{node: 1, unmarked: true}
 	third  = program{node: 2, unmarked: true}
+
+	releasedPlain  = program{released: true}
+	releasedSecond = program{node: 1, unmarked: true, released: true}
 )
 
 func tries(p process) bool       { return p.nonblocking && p.call != remove }
@@ -127,11 +130,24 @@ func TestRulesHold(t *testing.T) {
 	run(t, []testCase{
 		{"two nodes", setup{programs: []program{plain, second}}, ""},
 		{"two programs", setup{programs: []program{plain, plain, second}, maxCalls: many}, ""},
+		{"0.6.0 on the other node", setup{programs: []program{plain, releasedSecond}}, ""},
+		{"0.6.0 on this node", setup{programs: []program{plain, releasedPlain, second}, maxCalls: few}, ""},
+		{"0.6.0 on one of three nodes", setup{programs: []program{plain, releasedSecond, third}, maxCalls: few}, ""},
 		{"a container", setup{programs: []program{plain, container, second}, maxCalls: many}, ""},
 		{"two sandboxes", setup{programs: []program{sandbox, sandbox, second}, maxCalls: many}, ""},
 		{"three nodes", setup{programs: []program{plain, second, third}, maxCalls: few}, ""},
 		{"a group and a sandbox", setup{programs: []program{plain, plain, sandbox, second}, maxCalls: few}, ""},
 		{"containers on two nodes", setup{programs: []program{plain, container, {node: 1}, {node: 1, run: 1}}, maxCalls: few}, ""},
+	})
+}
+
+// A flag has no gate. It needs none, because it gets only nonblocking requests and removals.
+func TestFlagsCannotHang(t *testing.T) {
+	notOnFlags := func(p process) bool { return !p.nonblocking || p.held != none || p.claim == shared }
+	programs := []program{plain, container, {node: 1}, third}
+	run(t, []testCase{
+		{"with claims and marks", setup{programs: programs, noGate: true, omits: notOnFlags}, ""},
+		{"without marks", setup{programs: []program{unmarkedPlain, unmarkedContainer, second}, noGate: true, omits: notOnFlags}, hang},
 	})
 }
 
