@@ -32,7 +32,7 @@
 // # Guarantees
 //
 // A lock has one Exclusive holder or any number of Shared holders. It never expires.
-// A wait ends with its context, but its request can delay the process's exit: see [Domain.Lock].
+// A wait ends with its context. Give that a deadline, or its request delays the process's exit: see [Domain.Lock].
 //
 // The calls of one process are served in order. The processes of a node take turns, though
 // one may be overtaken a few times. Two nodes take turns. Among three or more nodes there is
@@ -100,6 +100,8 @@
 //     from asking the kernel for a lock at once. Marks do the same for processes that have different
 //     claim files, as in containers. See package internal/claim.
 //   - The gate is a second DLM lock. It keeps two nodes from requesting Exclusive at once. See [Gate].
+//   - The flag is a third DLM lock. It shows other nodes that a lock is held and not only cached, so
+//     that a call which may give up sends no request. See package internal/lockflag.
 //   - A wait thread runs a request that may block. It has its own descriptor table, so a killed
 //     process releases its other locks. See package internal/waitthread.
 //   - A plain directory is a domain with JoinOptions.SingleNode. It has no DLM, no claims and no wait

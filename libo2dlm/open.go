@@ -22,7 +22,7 @@ import (
 // (requestPlain). The requests on dlmfs are in request.go and blocking.go.
 
 // Gate returns the name of the lock that serializes exclusive requests for a resource. A requester
-// holds the gate exclusively until its request is granted. Without it, two nodes that request
+// holds the gate exclusively at least until its request is granted. Without it, two nodes that request
 // different levels of one resource at the same moment can deadlock in the kernel (measured on
 // Linux 6.1). A program that shares locks with this package by other means must use the gate too.
 // With JoinOptions.ExclusiveOnly the gate is not needed.
@@ -53,7 +53,7 @@ func (r *resource) requestPlain(q request) (granted, error) {
 		// This is the goroutine of a call to Lock. It makes only an attempt that cannot block.
 		fd, err := r.acquirePlain(q, dontWait)
 		if !errors.Is(err, ErrBusy) {
-			return granted{fd: fd}, err
+			return plainGrant(fd), err
 		}
 		q.caller = nil // Close must be able to wake the caller, so another goroutine blocks
 		go func() {
@@ -69,7 +69,7 @@ func (r *resource) requestPlain(q request) (granted, error) {
 	}
 	fd, err := r.acquirePlain(q, q.queueing)
 	if q.queueing != dontWait || !errors.Is(err, ErrBusy) {
-		return granted{fd: fd}, err
+		return plainGrant(fd), err
 	}
 	// A try was refused, but the lock may be only cached. Try again until the caller's deadline, or until the
 	// grace ends.
@@ -78,11 +78,11 @@ func (r *resource) requestPlain(q request) (granted, error) {
 		if limit := r.graceFor(q, errors.Is(err, errAtGate)); limit < 0 {
 			how = dontWait // no grace, but a cache may have released the lock by now
 		} else {
-			defer r.startGrace(q, limit, err)()
+			defer r.startGrace(q, limit, err).stop()
 		}
 	}
 	fd, err = r.acquirePlain(q, how)
-	return granted{fd: fd}, err
+	return plainGrant(fd), err
 }
 
 // acquirePlain acquires the lock in a plain directory, and holds the gate while it does.
@@ -171,6 +171,7 @@ func (r *resource) open(dir *lockdir.Dir, name *lockfd.Name, level Level, how qu
 	for pause := lockfd.MinRetry; ; pause = min(2*pause, lockfd.MaxRetry) {
 		fd, created, err := dlmfs.Take(dir.FD, &name[0], level.mode().Access()|flags)
 		if created && err == unix.ETXTBSY && name == &r.file {
+			r.created = true
 			dir.SetNew(r.name, true) // the file exists now, but the DLM has never granted it to this node
 		}
 		// ENOENT means that the domain's directory was removed, and the caller joins the domain again.
@@ -188,7 +189,7 @@ func (r *resource) open(dir *lockdir.Dir, name *lockfd.Name, level Level, how qu
 		case err == unix.EAGAIN && how == dontWait:
 			return lockfd.None, fmt.Errorf("%w: another process of this node is opening or removing it (%w)", ErrBusy, err)
 		case err == unix.EMFILE || err == unix.ENFILE:
-			return lockfd.None, fmt.Errorf("open: %w; each lock that is held or requested is an open file or two, see ulimit -n", err)
+			return lockfd.None, fmt.Errorf("open: %w; each lock that is held or requested is up to three open files, see ulimit -n", err)
 		default:
 			return lockfd.None, fmt.Errorf("open: %w", err)
 		}

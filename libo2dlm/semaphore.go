@@ -27,10 +27,6 @@ type Semaphore struct {
 }
 
 // Permit is a permit of a Semaphore that this process holds. It is released when the process ends.
-//
-// If the process is killed together with its agent (see Lease), as when a container is killed,
-// only processes on the same node can acquire the permit. It is free for all again when one of
-// them has released it, after "o2cb_ctl locks --pass-on DOMAIN", or when the node leaves the domain.
 type Permit struct {
 	lease    *Lease
 	released atomic.Bool

@@ -29,14 +29,17 @@ func MarkRefused(dir int, lease string) {
 	_ = unix.UtimesNanoAt(dir, lease, []unix.Timespec{{Sec: refusedTime}, {Sec: refusedTime}}, unix.AT_SYMLINK_NOFOLLOW)
 }
 
+// IsRefused reports whether MarkRefused has marked a file.
+func IsRefused(path string) bool {
+	info, err := os.Lstat(path)
+	return err == nil && info.ModTime().Equal(time.Unix(refusedTime, 0))
+}
+
 // RefusedLeases returns the files in a domain's directory that MarkRefused has marked.
 func RefusedLeases(domain string) (leases []string, err error) {
 	names, err := allNames(domain)
 	for _, name := range names {
-		if IsGate(name) {
-			continue
-		}
-		if info, err := os.Lstat(filepath.Join(domain, name)); err == nil && info.ModTime().Equal(time.Unix(refusedTime, 0)) {
+		if !IsGate(name) && IsRefused(filepath.Join(domain, name)) {
 			leases = append(leases, name)
 		}
 	}

@@ -15,12 +15,15 @@ const passOnPrefix = longGatePrefix + "P"
 // never opened, so it causes no message to other nodes.
 func PassOnTag(lease string) string { return hashedName(passOnPrefix, lease, MaxName) }
 
+// IsPassOnTag reports whether a file is a [PassOnTag].
+func IsPassOnTag(name string) bool { return strings.HasPrefix(name, passOnPrefix) }
+
 // TaggedLeases returns the leases in a domain's directory that have a [PassOnTag].
 func TaggedLeases(domain string) (leases []string, err error) {
 	names, err := allNames(domain)
 	tags := map[string]bool{}
 	for _, name := range names {
-		if strings.HasPrefix(name, passOnPrefix) {
+		if IsPassOnTag(name) {
 			tags[name] = true
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/o2cb-go/o2cb/internal/dlmfs"
 	"github.com/o2cb-go/o2cb/internal/hypervisor"
 	"github.com/o2cb-go/o2cb/internal/logtext"
 	"github.com/o2cb-go/o2cb/internal/problemcode"
@@ -44,8 +45,7 @@ func (e *examination) fencing(context.Context) []Result {
 	if e.status.Cluster == nil || !e.status.Online {
 		return results
 	}
-	results = append(results, storageFencing(f)...)
-	results = append(results, stoppedService(e.status)...)
+	results = append(results, withLockEffect(e.status, append(storageFencing(f), stoppedService(e.status)...))...)
 	// A disk is exposed if the setting is not true and no reservation protects
 	// it. storageFencing has reported the disks with problems.
 	var protected []string
@@ -120,6 +120,28 @@ func stoppedService(s libo2cb.Status) []Result {
 		Found: "the service o2cb-fence does not run, so this node fences no node, sends no message, and would not notice that the cluster has declared it dead",
 		Fix:   startFence,
 	}}
+}
+
+// withLockEffect adds what a stopped o2cb-fence means for the programs that use locks, if there are any.
+func withLockEffect(s libo2cb.Status, results []Result) []Result {
+	const effect = "the lock or lease of a killed program can stay busy for other nodes"
+	isOfPrograms := func(d libo2cb.Domain) bool { return dlmfs.HasFlags(d.Name) }
+	if s.Fencing.Running || !slices.ContainsFunc(s.Domains, isOfPrograms) {
+		return results
+	}
+	for i, r := range results {
+		if r.Code == problemcode.FenceServiceStopped {
+			results[i].Found += "; also, " + effect
+			return results
+		}
+	}
+	return append(results, Result{
+		Check: fencingCheck,
+		State: Warning,
+		Code:  problemcode.FenceServiceStopped,
+		Found: "the service o2cb-fence does not run, so " + effect,
+		Fix:   startFence,
+	})
 }
 
 func declaredDead(f fence.Report) []Result {

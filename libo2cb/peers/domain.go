@@ -18,7 +18,7 @@ import (
 )
 
 // DomainName is the lock domain in which the nodes publish.
-const DomainName = "o2cb-peers"
+const DomainName = dlmfs.PeersDomain
 
 // errAbsent means that a node is not in the domain.
 var errAbsent = errors.New("not in the domain")

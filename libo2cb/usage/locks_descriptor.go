@@ -57,7 +57,12 @@ func (v *View) eachLock(ctx context.Context, mounts *procfs.Mounts, wanted func(
 		for _, l := range nameQueues(locks, waitNames) {
 			do(p.PID, l)
 		}
+		kept := keptGates(locks)
 		for i, l := range locks {
+			// These belong to a hold that is reported anyway, and would look like requests.
+			if dlmfs.IsFlag(l.resource) || kept[[2]string{l.domain, l.resource}] {
+				continue
+			}
 			l.cached = slices.ContainsFunc(cachedLists, func(list string) bool { return isCached(list, links[i]) })
 			do(p.PID, l)
 		}
@@ -68,6 +73,18 @@ func (v *View) eachLock(ctx context.Context, mounts *procfs.Mounts, wanted func(
 			}
 		}
 	})
+}
+
+// keptGates returns the domains and gates of the locks that a process holds exclusively. It keeps such a gate for the
+// first moments of the hold.
+func keptGates(locks []lock) map[[2]string]bool {
+	gates := map[[2]string]bool{}
+	for _, l := range locks {
+		if l.flocked == ExclusiveLock && !dlmfs.IsGate(l.resource) {
+			gates[[2]string{l.domain, dlmfs.Gate(l.resource)}] = true
+		}
+	}
+	return gates
 }
 
 // mayBeLock returns a function that reports whether a path can lead to dlmfs, or to a memfd of libo2dlm.

@@ -19,7 +19,6 @@ import (
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
 	"github.com/o2cb-go/o2cb/internal/fixture"
 	"github.com/o2cb-go/o2cb/internal/procfs"
-	"github.com/o2cb-go/o2cb/libo2cb/peers"
 	"github.com/o2cb-go/o2cb/libo2cb/stack"
 	"github.com/o2cb-go/o2cb/libo2dlm"
 )
@@ -174,13 +173,6 @@ func TestUnguardedHolders(t *testing.T) {
 		if got.Level != test.level || !slices.Equal(holders, test.holders) || !slices.Equal(waiters, test.waiters) {
 			t.Errorf("%s: %+v", test.name, got)
 		}
-	}
-}
-
-// The name of our own domain is that of the package that makes it.
-func TestOwnDomain(t *testing.T) {
-	if ownDomain != peers.DomainName {
-		t.Errorf("the domain of the peers is %s, not %s", peers.DomainName, ownDomain)
 	}
 }
 

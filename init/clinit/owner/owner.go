@@ -23,12 +23,13 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/internal/news"
+	"github.com/o2cb-go/o2cb/internal/dlmfs"
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/libo2dlm"
 )
 
 // DomainName is the lock domain that all nodes join for the leases of groups.
-const DomainName = "clinit"
+const DomainName = dlmfs.ClinitDomain
 
 // Reasons why a group must leave this node. They are the causes with which Keep cancels the context
 // of its run function.

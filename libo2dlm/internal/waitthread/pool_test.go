@@ -55,10 +55,10 @@ func TestPrivateTable(t *testing.T) {
 	name.Set("lock")
 	var threadFD int
 	var seen error
-	fds, err := thread.Fetch(func() ([2]int, error) {
+	fds, err := thread.Fetch(func() (Files, error) {
 		_, seen = unix.FcntlInt(file.Fd(), unix.F_GETFD, 0)
 		threadFD, _, err = dlmfs.Take(dir, &name[0], lockfd.Exclusive.Access())
-		return [2]int{threadFD, lockfd.None}, err
+		return FilesOf(threadFD), err
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -84,11 +84,11 @@ func TestFetchAfterError(t *testing.T) {
 	thread := pool.Get()
 	defer pool.Put(thread)
 	refused := errors.New("refused")
-	if fds, err := thread.Fetch(func() ([2]int, error) { return [2]int{}, refused }); err != refused || fds[0] != lockfd.None {
+	if fds, err := thread.Fetch(func() (Files, error) { return Files{}, refused }); err != refused || fds[0] != lockfd.None {
 		t.Errorf("got %v, %v", fds, err)
 	}
 	for _, n := range []int{1, 2} {
-		fds, err := thread.Fetch(func() ([2]int, error) { return openNull(n) })
+		fds, err := thread.Fetch(func() (Files, error) { return openNull(n) })
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -101,8 +101,8 @@ func TestFetchAfterError(t *testing.T) {
 }
 
 // openNull opens /dev/null n times.
-func openNull(n int) (fds [2]int, err error) {
-	fds = [2]int{lockfd.None, lockfd.None}
+func openNull(n int) (fds Files, err error) {
+	fds = FilesOf()
 	for i := range n {
 		if fds[i], err = unix.Open("/dev/null", unix.O_RDONLY|unix.O_CLOEXEC, 0); err != nil {
 			return fds, err
@@ -143,14 +143,14 @@ func TestFetchWithFullTable(t *testing.T) {
 	if err := unix.Setrlimit(unix.RLIMIT_NOFILE, &full); err != nil {
 		t.Fatal(err)
 	}
-	_, err := thread.Fetch(func() ([2]int, error) { return [2]int{free, lockfd.None}, nil })
+	_, err := thread.Fetch(func() (Files, error) { return FilesOf(free), nil })
 	if again := unix.Setrlimit(unix.RLIMIT_NOFILE, &old); again != nil {
 		t.Fatal(again)
 	}
 	if !errors.Is(err, unix.EMFILE) {
 		t.Errorf("got %v, want EMFILE", err)
 	}
-	fds, err := thread.Fetch(func() ([2]int, error) { return openNull(1) })
+	fds, err := thread.Fetch(func() (Files, error) { return openNull(1) })
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -253,7 +253,7 @@ func TestUnshareOneByOneWithFullTable(t *testing.T) {
 	defer thread.stop()
 	var err error
 	thread.do(func() {
-		var fds [2]int
+		var fds Files
 		if fds, err = openNull(1); err != nil { // it gets the lowest free number
 			return
 		}

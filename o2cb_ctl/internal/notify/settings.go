@@ -16,6 +16,7 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/fence"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/child"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/daemon"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/verdict"
 )
 
@@ -35,7 +36,7 @@ const lastMessageAttempts = 10
 
 func init() {
 	reexec.Register(publishJob, func([]string) error {
-		dropPriority()
+		daemon.DropPriority()
 		// While a node is dying, the call would hang and keep this node from going offline. The next status publishes too.
 		if f := fence.Status("/"); len(f.Overdue)+len(f.Unrecovered) == 0 {
 			child.Republish(context.Background(), libo2cb.New(libo2cb.Options{}))
@@ -43,7 +44,7 @@ func init() {
 		return json.NewEncoder(os.Stdout).Encode(roundResult{})
 	})
 	reexec.Register(lastMessageJob, func([]string) error {
-		dropPriority()
+		daemon.DropPriority()
 		var value string
 		if err := json.NewDecoder(os.Stdin).Decode(&value); err != nil {
 			return err

@@ -211,7 +211,6 @@ func testTry(t *testing.T, c *lab.Cluster) {
 	const r = "try"
 	holder := c.Node(0).StartSelf("hold", r)
 	holder.WaitLine("held")
-	// The requests of these stay in the kernel until the holder releases.
 	here, there := busy(c.Node(0), r, "another process of this node"), busy(c.Node(1), r, "another node")
 	holder.Kill(syscall.SIGTERM)
 	good(t, holder)

@@ -67,18 +67,26 @@ func testBackupOfStandbys(t *testing.T, c *lab.Cluster, lease string, end func(l
 	}
 }
 
-// testBackupOfPermit: a node without a candidate blocks a free permit. The waiter's node says so, and its fix helps.
+// testBackupOfPermit: a node without a candidate frees a permit that a backup has read there. While its sweep is
+// stopped, it blocks the permit. The waiter's node then says so, and its fix helps.
 func testBackupOfPermit(t *testing.T, c *lab.Cluster) {
 	const acquire, path = "exec " + locker + " permit pool slot", "/dlm/pool/slot.0"
 	n, other := c.Node(0), c.Node(1)
-	holder := start(n, acquire)
-	holder.WaitLine("leads")
-	other.MustRun(locker, "try", "pool", "slot.0")
-	awaitRefusal(t, other, path)
-	holder.Kill(syscall.SIGTERM)
-	rig.Await(t, n, "the permit is free", "test ! -e "+path, "o2cb_ctl locks")
-	other.MustShell("tar cf /tmp/backup.tar /dlm/pool")
+	readFreePermit := func() {
+		t.Helper()
+		holder := start(n, acquire)
+		holder.WaitLine("leads")
+		other.MustRun(locker, "try", "pool", "slot.0")
+		awaitRefusal(t, other, path)
+		holder.Kill(syscall.SIGTERM)
+		rig.Await(t, n, "the permit is free", "test ! -e "+path, "o2cb_ctl locks")
+		other.MustShell("tar cf /tmp/backup.tar /dlm/pool")
+	}
+	readFreePermit()
+	rig.Await(t, other, "the sweep has freed the permit", "test ! -e "+path, "o2cb_ctl locks")
 
+	defer stopSweep(other)()
+	readFreePermit()
 	waiter := start(n, acquire)
 	defer waiter.Kill(syscall.SIGTERM)
 	rig.AwaitProblem(t, n, `lease "slot.0" in domain "pool" has no owner`)

@@ -27,6 +27,7 @@ func TestSandboxes(t *testing.T) {
 	hang(t, c, "try", "unlink")
 	t.Run("guide", func(t *testing.T) { testGuide(t, c) })
 	t.Run("process 1", func(t *testing.T) { testProcessOne(t, c) })
+	t.Run("hung sweep", func(t *testing.T) { testHungSweep(t, c.Node(1)) })
 	t.Run("ProcSubset", func(t *testing.T) { testProcSubset(t, c.Node(0)) })
 	t.Run("contention", func(t *testing.T) { testContention(t, c, cheapCases, "5s") })
 	t.Run("stuck", func(t *testing.T) { wantStuck(t, c, "try", "unlink") })

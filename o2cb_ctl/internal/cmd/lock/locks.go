@@ -55,8 +55,9 @@ names requests that are stuck in the kernel, backups that read locks as files, a
 leases that should have passed on. On a very busy node that search can add five
 seconds.
 
-With --pass-on it frees these leases of DOMAIN instead. A leader leaves such a lease
-when its container ends, and so does a backup that reads /dlm.
+With --pass-on it frees these leases of DOMAIN instead. A killed leader can leave such a
+lease, and so can a backup that reads /dlm. The service o2cb-fence frees them by
+itself while it runs.
 
 With --watch it prints again whenever something has changed, until an interrupt; with
 --json, one document after the other.

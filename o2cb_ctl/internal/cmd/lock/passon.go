@@ -30,8 +30,8 @@ import (
 // node, and the stop of a standby must not wait if that node is dead.
 const refusedTimeout = 5 * time.Second
 
-// passOn releases the abandoned leases of a domain, and those that a reader has left cached on this node. It
-// runs after each stop of a service, so it is no error if there are none, or if this node is not in the
+// passOn releases the abandoned leases of a domain, and those that a reader has left cached on this node. A
+// unit may run it after each stop of its service, so it is no error if there are none, or if this node is not in the
 // domain.
 func passOn(ctx context.Context, out io.Writer, root, domain string) error {
 	mount, err := stack.New(root, nil).DLMFS()

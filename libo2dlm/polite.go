@@ -1,0 +1,243 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package libo2dlm
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/o2cb-go/o2cb/internal/dlmfs"
+	"github.com/o2cb-go/o2cb/libo2dlm/internal/claim"
+	"github.com/o2cb-go/o2cb/libo2dlm/internal/lockdir"
+	"github.com/o2cb-go/o2cb/libo2dlm/internal/lockfd"
+	"github.com/o2cb-go/o2cb/libo2dlm/internal/lockflag"
+)
+
+// A request is polite if its call may give up: it is a try, or a Lock with a deadline. The kernel cannot cancel a
+// request, so a polite one does not ask for a lock whose flag is raised (see flag.go):
+//
+//   - A try tests the flag before it waits for the gate, because another waiter may have the gate for a long time.
+//     It tests again at the gate. If the flag is raised, it gives the gate up, and polls until its grace ends.
+//   - A Lock polls while it holds the gate. That keeps its place, and it can close the gate at any time.
+//
+// A polite request that fails also removes the files that it has created. A caller without a hold could not.
+
+const (
+	// The pause between two tests of a flag is minPoll, plus a part of the time that the request has polled. A Lock
+	// so gets the lock at most a sixteenth of its waiting time late.
+	minPoll      = 2 * time.Millisecond
+	maxPoll      = 200 * time.Millisecond
+	lockPollPart = 16
+	tryPollPart  = 2
+
+	// retryTime is how long a request keeps the gate for a caller that may call Lock again after a timeout.
+	retryTime = 20 * time.Millisecond
+)
+
+// errFlagged is the result of a try's request that has found the flag raised.
+var errFlagged = fmt.Errorf("%w: another node holds it", ErrBusy)
+
+// flagAnswer is the result of the test of a flag.
+type flagAnswer uint8
+
+const (
+	flagIsUnknown flagAnswer = iota // the request proceeds as if there were no flags
+	flagIsDown
+	flagIsUp
+)
+
+// testFlag finds out whether another node holds a lock at a level that excludes this one. A dead node delays it
+// by lockflag.Timeout at most. It may be called on a wait thread.
+func (d *Domain) testFlag(dir *lockdir.Dir, lock string, level Level) flagAnswer {
+	// A process that is killed during its test leaves a stale flag too.
+	if !lockflag.IsSwept(d.claimDir, dir.FD) {
+		return flagIsUnknown
+	}
+	answer := flagIsUnknown
+	done := make(chan struct{})
+	d.mu.Lock()
+	d.beginChore(dir, func(hasThread bool) {
+		defer close(done)
+		if !hasThread {
+			return
+		}
+		switch raised, err := lockflag.IsRaised(dir, lock, level.mode()); {
+		case raised:
+			answer = flagIsUp
+		case err == nil:
+			answer = flagIsDown
+		}
+	})
+	d.mu.Unlock()
+	if !awaitChore(done, lockflag.Timeout) {
+		return flagIsUnknown
+	}
+	return answer
+}
+
+// requestPolitely makes the blocking request of a try, and makes it again each time a flag has gone.
+func (r *resource) requestPolitely(q request) (granted, error) {
+	for {
+		got, err := r.requestBlocking(q)
+		if err != errFlagged {
+			return got, err
+		}
+		if !r.pollForTry(q) {
+			return noGrant, lockfd.ErrNoWaiter
+		}
+	}
+}
+
+// pollForTry waits until the flag is not raised. It returns false if the try has ended first.
+func (r *resource) pollForTry(q request) bool {
+	d := r.domain
+	defer r.beginPolling()()
+	isWaiting := func() bool {
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		return r.first == q.waiter && r.first.serial == q.serial
+	}
+	for began := time.Now(); isWaiting(); {
+		r.pauseBetweenTests(time.Since(began) / tryPollPart)
+		if isWaiting() && d.testFlag(q.dir, r.name, q.level) != flagIsUp {
+			return true
+		}
+	}
+	return false
+}
+
+// beginPolling records that the resource's request polls a flag, until end is called.
+func (r *resource) beginPolling() (end func()) {
+	d := r.domain
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	r.polling = make(chan struct{}, 1)
+	d.flags.pollers++
+	return func() {
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		r.polling = nil
+		d.flags.pollers--
+	}
+}
+
+// pauseBetweenTests waits for minPoll and the extra time, or until cancelWait is called.
+func (r *resource) pauseBetweenTests(extra time.Duration) {
+	d := r.domain
+	d.mu.Lock()
+	cancelled := r.polling
+	// With many pollers, the pauses grow so that all together make one test in each minPoll.
+	pause := max(min(minPoll+extra, maxPoll), time.Duration(d.flags.pollers)*minPoll)
+	d.mu.Unlock()
+	// The pause varies, because two tests at the same moment can refuse each other.
+	awaitChore(cancelled, pause-rand.N(pause/4))
+}
+
+// checkFlagEarly returns errFlagged if a try must not wait for the gate. It runs on the wait thread, as do the
+// methods below.
+func (b *blockingRequest) checkFlagEarly() error {
+	if b.resource.domain.testFlag(b.dir, b.resource.name, b.level) == flagIsUp {
+		return errFlagged
+	}
+	if b.grace != nil {
+		b.grace.restart() // the grace is for the answers to the requests that follow
+	}
+	return nil
+}
+
+// checkFlagAtGate returns nil when a request that holds the gate may wait for the lock in the kernel.
+func (b *blockingRequest) checkFlagAtGate(gate int) error {
+	if value, err := dlmfs.ReadBlock(gate); err != nil || value[0] == gateUnflagged {
+		return nil
+	}
+	// The flags of readers do not stop a Lock, because only a request in the kernel keeps new readers out.
+	level := Shared
+	if b.queueing == dontWait {
+		level = b.level
+	}
+	answer := b.resource.domain.testFlag(b.dir, b.resource.name, level)
+	if answer == flagIsUp && b.queueing == dontWait {
+		return errFlagged
+	}
+	if answer == flagIsUp {
+		var err error
+		if answer, err = b.pollForLock(); err != nil {
+			return err
+		}
+	}
+	// No exclusive holder can come while this request has the gate, so the next request needs no test.
+	if answer == flagIsDown {
+		_ = dlmfs.WriteBlock(gate, []byte{gateUnflagged})
+	}
+	return nil
+}
+
+// pollForLock waits while an exclusive holder has raised the flag.
+func (b *blockingRequest) pollForLock() (flagAnswer, error) {
+	r := b.resource
+	defer r.beginPolling()()
+	b.showWaiterOfNewLock()
+	for began := time.Now(); ; {
+		if !b.awaitWaiter() {
+			return flagIsUnknown, lockfd.ErrNoWaiter
+		}
+		// A later call without a deadline has taken the request over. A stale flag must not hold it up.
+		if !r.hasPoliteWaiter() {
+			return flagIsUnknown, nil
+		}
+		r.pauseBetweenTests(time.Since(began) / lockPollPart)
+		if !r.hasWaiter() {
+			continue
+		}
+		if answer := r.domain.testFlag(b.dir, r.name, Shared); answer != flagIsUp {
+			return answer, nil
+		}
+	}
+}
+
+// awaitWaiter reports whether a call still wants the request's grant, or does so again within retryTime.
+func (b *blockingRequest) awaitWaiter() bool {
+	for began := time.Now(); !b.resume(); time.Sleep(minPoll) {
+		if b.resource.domain.isClosed() || time.Since(began) > retryTime {
+			return false
+		}
+	}
+	return true
+}
+
+// hasPoliteWaiter reports whether the first waiter may give up, or there is none.
+func (r *resource) hasPoliteWaiter() bool {
+	r.domain.mu.Lock()
+	defer r.domain.mu.Unlock()
+	return r.first == nil || r.first.mayGiveUp()
+}
+
+// lockOrRemove is lock for a polite request that creates this node's files of the lock. It removes them again
+// unless a caller gets the lock. They carry no value and no token, because the request has had the claim since
+// before they existed.
+func (b *blockingRequest) lockOrRemove(claimFD int) (int, error) {
+	r := b.resource
+	d := r.domain
+	d.mu.Lock()
+	d.flags.chores++
+	d.mu.Unlock()
+	defer d.endChore()
+	fd, err := b.lock(claimFD, true)
+	if err == nil && b.resume() {
+		return fd, nil
+	}
+	if err == nil {
+		_ = lockfd.Close(fd)
+		b.closeGate()
+		err = lockfd.ErrNoWaiter
+	}
+	// A removal needs the exclusive claim, and no user in another group: see package claim.
+	exclusive := lockfd.Range(unix.F_WRLCK, lockfd.OffsetOf(&r.file), claim.ClaimByte, 1)
+	if lockfd.SetRange(claimFD, exclusive) == nil && !b.mark.SeesForeignUser() {
+		_ = d.unlinkFiles(b.dir, r.name, b.queues)
+	}
+	return lockfd.None, err
+}
