@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/o2cb-go/o2cb/internal/dlmfs"
 	"github.com/o2cb-go/o2cb/libo2dlm"
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
 	"github.com/o2cb-go/o2cb/tests/harness/rig"
@@ -262,6 +263,8 @@ const findSleepers = "grep -ls dlmfs_ /proc/[0-9]*/task/*/stack"
 func (s *callStorm) verify() {
 	s.onAll("/opt/caller verify") // at once, because only its own node can take the lease of a killed owner
 	s.onAll(`test -e /proc/self/stack; while [ -n "$(` + findSleepers + `)" ]; do sleep 0.2; done`)
+	flagPrefix := dlmfs.Flag("")[:len(".gate#H")]
+	s.onAll(`while ls -A /dlm/*/ | grep -F '` + flagPrefix + `' >&2; do sleep 1; done`) // no stale flag stays
 	tool := rig.Tool(s.tb, "o2cb_ctl")
 	s.onAll(tool + " heartbeat stop " + s.cluster.Disk(0))
 	s.onAll(tool + " offline " + rig.Name + `; test -z "$(ls /dlm)$(ls /sys/kernel/config/cluster)"`)

@@ -14,7 +14,7 @@ import (
 
 // soon returns a context that ends after about the time of a request.
 func soon(ctx context.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(ctx, rand.N(100*time.Microsecond<<rand.IntN(10)))
+	return context.WithTimeout(ctx, rand.N(100*time.Microsecond<<rand.IntN(13)))
 }
 
 // useLocks makes one use of a lock.

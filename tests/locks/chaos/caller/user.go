@@ -66,6 +66,9 @@ func (u *user) work(r resource, level libo2dlm.Level) {
 	}
 	stamp := binary.LittleEndian.Uint64(u.sector)
 	time.Sleep(rand.N(2 * time.Millisecond))
+	if oneIn(16) { // only a hold that lasts raises its flag
+		time.Sleep(rand.N(200 * time.Millisecond))
+	}
 	must(u.disk.ReadAt(u.sector, at))
 	if binary.LittleEndian.Uint64(u.sector) != stamp {
 		u.wrong("%s of %s had a writer while this process held it %v", r.name, u.domain, level)

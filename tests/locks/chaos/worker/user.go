@@ -136,9 +136,16 @@ func (u *user) lock(ctx context.Context, resource int, level libo2dlm.Level, how
 	return u.hold(h, resource, level, how)
 }
 
+// longHold is enough for a hold to raise its flag, and for a waiter to poll it.
+const longHold = 200 * time.Millisecond
+
 // hold uses what is held, and releases it.
 func (u *user) hold(h *libo2dlm.Hold, resource int, level libo2dlm.Level, how history.How) error {
-	return errors.Join(u.exercise(access{resource, level, how, u.record.begin()}, h), h.Release())
+	err := u.exercise(access{resource, level, how, u.record.begin()}, h)
+	if rand.IntN(40) == 0 {
+		time.Sleep(rand.N(longHold))
+	}
+	return errors.Join(err, h.Release())
 }
 
 func (u *user) try(resource int, level libo2dlm.Level) error {
@@ -159,8 +166,13 @@ func (u *user) deadline(ctx context.Context, resource int, level libo2dlm.Level)
 	return ignoreTimeout(u.lock(ctx, resource, level, history.Cancelled))
 }
 
-// randomTimeout is about as long as it takes to get a lock.
-func randomTimeout() time.Duration { return time.Duration(rand.IntN(5000)) * time.Microsecond }
+// randomTimeout is about as long as it takes to get a lock, or now and then as a long hold.
+func randomTimeout() time.Duration {
+	if rand.IntN(4) == 0 {
+		return rand.N(longHold)
+	}
+	return rand.N(5 * time.Millisecond)
+}
 
 // ignoreTimeout returns nil for a lock that was not granted in time.
 func ignoreTimeout(err error) error {
