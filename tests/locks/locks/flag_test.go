@@ -199,7 +199,7 @@ func testRefusedCommands(t *testing.T, c *lab.Cluster) {
 	waiter := other.Start(lab.Command{Args: []string{"sh", "-c", lockCommand(t, "-w 5m", "limit", "true")}})
 	rig.Await(t, other, "locks shows the waiter", rig.Tool(t, "o2cb_ctl")+" locks "+domain+" | grep 'limit .*o2cb_ctl: true *$'",
 		rig.Tool(t, "o2cb_ctl")+" locks")
-	holder.MustShell("kill " + group)
+	holder.MustShell("kill -TERM " + group)
 	good(t, waiter)
 }
 
@@ -279,5 +279,5 @@ func testOfflineAfterRefusal(t *testing.T, c *lab.Cluster) {
 	wantRefusal(t, c.Node(1), "-n", "last")
 	c.Node(1).MustRun(rig.Tool(t, "o2cb_ctl"), "offline", "--force")
 	rig.Await(t, c.Node(1), "the sweep ends with the service", "! pgrep -x o2cb-sweep", "ps -ef")
-	c.Node(0).MustShell("kill " + group)
+	c.Node(0).MustShell("kill -TERM " + group)
 }

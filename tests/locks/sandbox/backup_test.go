@@ -108,11 +108,22 @@ func testBackupOfDeadOwner(t *testing.T, c *lab.Cluster) {
 		n.MustShell(try)
 		awaitRefusal(t, n, "/dlm/jobs/database")
 	}
-	rig.Together(t, c.Nodes(), "cp /dlm/jobs/database /tmp")
-	for _, i := range []int{0, 1, 2, 1, 2} {
-		if r := c.Node(i).MustShell(try); r.Stdout != "false\n" {
-			t.Fatalf("node %d has won the lease", i)
+	wantRefused := func(nodes ...int) {
+		t.Helper()
+		for _, i := range nodes {
+			if r := c.Node(i).MustShell(try); r.Stdout != "false\n" {
+				t.Fatalf("node %d has won the lease", i)
+			}
 		}
 	}
+	resume1, resume2 := stopSweep(c.Node(1)), stopSweep(c.Node(2))
+	rig.Together(t, c.Nodes(), "cp /dlm/jobs/database /tmp")
+	wantRefused(0, 1, 2, 1, 2) // the owner's node too, because the others cache the shared level
+
+	// The sweeps free what the backups have left, and nothing more.
+	rig.Together(t, c.Nodes(), "test ! -e /dlm/jobs/database || cp /dlm/jobs/database /tmp")
+	resume1()
+	resume2()
+	wantRefused(1, 2, 1, 2)
 	c.Node(0).MustRun(locker, "stay", "jobs", "database")
 }
