@@ -3,6 +3,7 @@
 package libo2dlm
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"time"
@@ -33,6 +34,10 @@ const (
 	lockPollPart = 16
 	tryPollPart  = 2
 
+	// lateTests is how many tests without an answer make a Lock go on, unless it has seen the flag. So a dead node
+	// that never used the lock delays it by less than two seconds.
+	lateTests = 3
+
 	// retryTime is how long a request keeps the gate for a caller that may call Lock again after a timeout.
 	retryTime = 20 * time.Millisecond
 )
@@ -47,10 +52,15 @@ const (
 	flagIsUnknown flagAnswer = iota // the request proceeds as if there were no flags
 	flagIsDown
 	flagIsUp
+	flagIsLate // there was no answer in time, because a node is dead or overloaded
 )
 
-// testFlag finds out whether another node holds a lock at a level that excludes this one. A dead node delays it
-// by lockflag.Timeout at most. It may be called on a wait thread.
+// mayBeUp reports whether a request that expects a flag must still hold back. Otherwise an overloaded node would
+// leave requests in the kernel.
+func (a flagAnswer) mayBeUp() bool { return a == flagIsUp || a == flagIsLate }
+
+// testFlag finds out whether another node holds a lock at a level that excludes this one. It takes
+// lockflag.Timeout at most. It may be called on a wait thread.
 func (d *Domain) testFlag(dir *lockdir.Dir, lock string, level Level) flagAnswer {
 	// A process that is killed during its test leaves a stale flag too.
 	if !lockflag.IsSwept(d.claimDir, dir.FD) {
@@ -69,11 +79,13 @@ func (d *Domain) testFlag(dir *lockdir.Dir, lock string, level Level) flagAnswer
 			answer = flagIsUp
 		case err == nil:
 			answer = flagIsDown
+		case errors.Is(err, claim.ErrClaimed): // by an earlier test, which still waits
+			answer = flagIsLate
 		}
 	})
 	d.mu.Unlock()
 	if !awaitChore(done, lockflag.Timeout) {
-		return flagIsUnknown
+		return flagIsLate
 	}
 	return answer
 }
@@ -102,7 +114,7 @@ func (r *resource) pollForTry(q request) bool {
 	}
 	for began := time.Now(); isWaiting(); {
 		r.pauseBetweenTests(time.Since(began) / tryPollPart)
-		if isWaiting() && d.testFlag(q.dir, r.name, q.level) != flagIsUp {
+		if isWaiting() && !d.testFlag(q.dir, r.name, q.level).mayBeUp() {
 			return true
 		}
 	}
@@ -153,16 +165,13 @@ func (b *blockingRequest) checkFlagAtGate(gate int) error {
 	if value, err := dlmfs.ReadBlock(gate); err != nil || value[0] == gateUnflagged {
 		return nil
 	}
-	// The flags of readers do not stop a Lock, because only a request in the kernel keeps new readers out.
-	level := Shared
+	var answer flagAnswer
 	if b.queueing == dontWait {
-		level = b.level
-	}
-	answer := b.resource.domain.testFlag(b.dir, b.resource.name, level)
-	if answer == flagIsUp && b.queueing == dontWait {
-		return errFlagged
-	}
-	if answer == flagIsUp {
+		answer = b.resource.domain.testFlag(b.dir, b.resource.name, b.level)
+		if answer.mayBeUp() {
+			return errFlagged
+		}
+	} else {
 		var err error
 		if answer, err = b.pollForLock(); err != nil {
 			return err
@@ -175,12 +184,21 @@ func (b *blockingRequest) checkFlagAtGate(gate int) error {
 	return nil
 }
 
-// pollForLock waits while an exclusive holder has raised the flag.
+// pollForLock waits while an exclusive holder has raised the flag. The flags of readers do not count, because only a
+// request in the kernel keeps new readers out.
 func (b *blockingRequest) pollForLock() (flagAnswer, error) {
 	r := b.resource
+	test := func() flagAnswer { return r.domain.testFlag(b.dir, r.name, Shared) }
+	answer := test()
+	for tests := 1; answer == flagIsLate && tests < lateTests && r.hasWaiter(); tests++ {
+		answer = test()
+	}
+	if answer != flagIsUp {
+		return answer, nil
+	}
 	defer r.beginPolling()()
 	b.showWaiterOfNewLock()
-	for began := time.Now(); ; {
+	for began := time.Now(); answer.mayBeUp(); {
 		if !b.awaitWaiter() {
 			return flagIsUnknown, lockfd.ErrNoWaiter
 		}
@@ -189,13 +207,11 @@ func (b *blockingRequest) pollForLock() (flagAnswer, error) {
 			return flagIsUnknown, nil
 		}
 		r.pauseBetweenTests(time.Since(began) / lockPollPart)
-		if !r.hasWaiter() {
-			continue
-		}
-		if answer := r.domain.testFlag(b.dir, r.name, Shared); answer != flagIsUp {
-			return answer, nil
+		if r.hasWaiter() {
+			answer = test()
 		}
 	}
+	return answer, nil
 }
 
 // awaitWaiter reports whether a call still wants the request's grant, or does so again within retryTime.

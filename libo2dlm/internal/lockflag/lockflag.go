@@ -26,7 +26,6 @@ package lockflag
 
 import (
 	"errors"
-	"fmt"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -39,7 +38,7 @@ import (
 )
 
 // Timeout is how long a caller should wait for a call of this package. Live nodes answer in a few milliseconds.
-// A wait for another process of this node ends by itself after this time.
+// A wait for another call on this node fails with claim.ErrClaimed after this time.
 const Timeout = 500 * time.Millisecond
 
 // Raise opens the flag of a lock, and returns its descriptor. It fails with lockfd.ErrBusy if the flag is open
@@ -131,7 +130,7 @@ func (f *flag) onThread(call func() (int, error)) (int, error) {
 	}
 	files, err := result.Files()
 	if errors.Is(err, lockfd.ErrNoWaiter) {
-		err = fmt.Errorf("%w: another process of this node has claimed the flag", lockfd.ErrInUse)
+		err = claim.ErrClaimed
 	}
 	return files[0], err
 }
