@@ -153,15 +153,19 @@ func wantRefusal(t *testing.T, n *lab.Node, options, lock string) {
 	rig.Await(t, n, "the command has left no request", noRequest, "ps -eLo stat,wchan:30,args")
 }
 
-// A worker that is refused 200 locks exits while they are still held. No node keeps a file.
+// A worker that is refused many locks exits while they are still held. No node keeps a file.
 func testRefusedWorker(t *testing.T, c *lab.Cluster) {
 	for _, n := range c.Nodes() {
 		rig.Await(t, n, "the sweep runs", "test -e /run/o2cb/sweep", "ps -ef")
 	}
-	holder := c.Node(0).StartSelf("jobs", "200")
+	count := 40
+	if rig.Soaking() {
+		count = 200
+	}
+	holder := c.Node(0).StartSelf("jobs", strconv.Itoa(count))
 	holder.WaitLine("held")
-	awaitFlag(t, c.Node(0), "job199")
-	mustSelf(t, c.Node(1), "refusedjobs", "200")
+	awaitFlag(t, c.Node(0), fmt.Sprint("job", count-1))
+	mustSelf(t, c.Node(1), "refusedjobs", strconv.Itoa(count))
 	holder.Kill(syscall.SIGTERM)
 	good(t, holder)
 	for _, n := range c.Nodes()[:2] {
