@@ -88,7 +88,7 @@ func (m *Manager) Keeper() (*heartbeat.Keeper, error) {
 // While the region's volume is mounted, the kernel refuses with EBUSY and the user remains. The
 // kernel does not protect dlmfs lock domains in this way, so other nodes would get the locks that
 // are held here. While processes have domains open, StopHeartbeat therefore keeps this node's last
-// region, and for each other node one region that it uses or used last.
+// region, one region that each live node uses, and all that a node which is off has used.
 // It returns an [*InUseError], which also matches EBUSY.
 //
 // Like [Manager.Offline], it leaves the domains that no process has open, even if the kernel then

@@ -31,7 +31,7 @@ func TestReadDevice(t *testing.T) {
 		hash   uint32
 		silent time.Duration
 		want   bool
-	}{{hash, time.Minute, true}, {hash + 1, time.Second, false}} {
+	}{{hash, time.Minute, true}, {hash + 1, time.Second, false}, {0, time.Minute, true}} {
 		path := imagetest.Write(t, region.Name, func(image []byte) { binary.LittleEndian.PutUint32(image[imagetest.Superblock+0x104:], c.hash) })
 		imagetest.Beat(t, path, dead)
 		if err := hbrecord.Ended(q.Root).Save(region.Name, hbrecord.Record{Block: dead, Silent: c.silent}); err != nil {
@@ -87,7 +87,7 @@ func TestUnreadableDisk(t *testing.T) {
 	if _, err := q.readDevice(fixture.FileIn(t, q.Root, "zeros", string(make([]byte, 1<<16))), region); err == nil {
 		t.Error("a disk without a volume was read")
 	}
-	if isOriginal(strings.NewReader(""), &volume.Volume{}) {
+	if IsOriginal(strings.NewReader(""), &volume.Volume{}) {
 		t.Error("an unreadable volume counts as an original")
 	}
 }

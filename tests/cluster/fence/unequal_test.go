@@ -77,10 +77,9 @@ func (s *site) unmountUnderLock() {
 	s.run(s.a, "kill $(cat /tmp/busy)")
 	if rig.Soaking() {
 		rig.Await(s, s.a, "the end of the unmount", `test -z "$(`+listHeartbeats+`)"`, explain)
-		s.run(s.a, mountSecond+"; "+mountFirst)
+		s.run(s.a, mountFirst)
 		holder = holdDeployLock(s.a)
-		unmount("/srv", first, second)
-		unmount("/mnt", first)
+		unmount("/srv", first)
 		s.step("a snapshot has a copy of the last heartbeat of node1")
 		s.run(s.a, s.copyFirstDisk()+"; yes | tunefs.ocfs2 --cloned-volume "+second+"; "+mountSecond+"; "+remountFirst)
 		unmount("/srv", first, second)
