@@ -62,8 +62,13 @@ func (k *Keeper) startNew(ctx context.Context, s *semaphoreSet, cand candidate) 
 		}
 
 		err = k.attemptStart(ctx, s, cand, c)
+		if err == nil {
+			// This comes before the mark of the start is removed, so that no program joins between the two waits.
+			k.checkJoinsAfterStart(cand.Cluster, cand.volume.UUID)
+			return nil
+		}
 		if !errors.Is(err, latemount.ErrMembersChanged) {
-			return err // The attempt has succeeded, or another one would fail for the same reason.
+			return err // Another attempt would fail for the same reason.
 		}
 		if !join.MayRetry(c, attempt, time.Since(begin)) || ctx.Err() != nil {
 			return err
