@@ -14,7 +14,7 @@
 //
 //   - undecided: the caller has created the record, and the child does not know yet.
 //   - waiting: the record names the nodes and their volumes.
-//   - finished: the record is empty, and the child has ended.
+//   - finished: the record is empty. The child ends, unless a disk that has not answered may still lead back to waiting.
 //
 // A new check replaces the record with a new file. The older child then ends, and its last writes reach no reader. If a
 // child is killed, programs keep waiting, and the service o2cb-fence begins a new check.
@@ -123,11 +123,15 @@ func begin() error {
 func watch(r record, c *checker) {
 	for !r.isReplaced() {
 		nodes, undecided := c.round()
-		if len(nodes) == 0 && !undecided {
+		if len(nodes) > 0 || undecided {
+			r.write(nodes)
+		} else {
 			_ = r.Truncate(0) // after a failure, o2cb-fence begins another check
-			return
+			// A disk that seems to hang may only be slow. Later joins must wait if it then shows another node.
+			if !c.lacksDisk {
+				return
+			}
 		}
-		r.write(nodes)
 		time.Sleep(roundPause)
 	}
 }
