@@ -48,7 +48,7 @@ var faults = []struct {
 	{fault{"no exclusion of processes", []piece{
 		{"\terr := lockfd.Flock(fd, level.mode(), unix.LOCK_NB)\n\tif", "\tvar err error\n\tif"},
 		{"done, err := try(); done {", "done, err := try(); done || err == nil {"},
-		{"\treturn granted{fd, claimed}, nil\n", "\t_ = claimed.Convert(Shared.mode())\n\treturn granted{fd, claimed}, nil\n"},
+		{"\tgot.claim = claimed\n", "\t_ = claimed.Convert(Shared.mode())\n\tgot.claim = claimed\n"},
 	}}, history.ErrOverlap},
 	{fault{"no exclusion of nodes", []piece{
 		{"return inUse(m.state.Load())", "return !m.releasing && inUse(m.state.Load())"},
