@@ -22,4 +22,6 @@ const (
 
 // HasFlags reports whether the locks of a domain have flags. A stale flag makes a free lock look busy until it is
 // swept. A failover must not depend on that sweep, so the domains of our own services have none.
-func HasFlags(domain string) bool { return domain != ClinitDomain && domain != PeersDomain }
+func HasFlags(domain string) bool {
+	return domain != ClinitDomain && domain != PeersDomain && !strings.HasPrefix(domain, noticePrefix)
+}

@@ -32,11 +32,12 @@ const (
 type kind uint8
 
 const (
-	flagFile    kind = iota
-	passOnTag        // it leads to a taggedLease
-	taggedLease      // its owner has the option PassOn
-	touchedFile      // it may be a refused lease, which is then watched
-	readLease        // it is a refused lease, and a program has read it
+	wholeDomain kind = iota // its files may be older than the watch
+	flagFile
+	passOnTag   // it leads to a taggedLease
+	taggedLease // its owner has the option PassOn
+	touchedFile // it may be a refused lease, which is then watched
+	readLease   // it is a refused lease, and a program has read it
 )
 
 // check is a pending look at one file.
@@ -106,19 +107,12 @@ func (d *domain) schedule(name string, k kind, pause time.Duration) {
 }
 
 // run makes the checks when they are due.
-func (d *domain) run(ctx context.Context) {
-	// The watch comes before the list, so that no new file is missed. Both fail only if the domain was left.
+func (d *domain) run(ctx context.Context, listDelay time.Duration) {
+	// The watch comes before the list, so that no new file is missed. It fails only if the domain was left.
 	if _, err := d.sweep.watch(d.path, unix.IN_CREATE|unix.IN_ATTRIB, target{domain: d}); err != nil {
 		return
 	}
-	names, _ := dlmfs.List(d.path, ctx.Err)
-	for _, name := range names {
-		d.onCreate(name)
-	}
-	refused, _ := dlmfs.RefusedLeases(d.path)
-	for _, name := range refused {
-		d.onTouch(name)
-	}
+	d.schedule(".", wholeDomain, listDelay)
 	for ctx.Err() == nil {
 		checks, next := d.takeDue()
 		for name, c := range checks {
@@ -169,16 +163,11 @@ func (d *domain) examine(ctx context.Context, name string, c check) {
 	if !d.has(name) {
 		return
 	}
-	if c.kind == passOnTag {
-		leases, _ := dlmfs.TaggedLeases(d.path) // it fails only if the domain was left
-		for _, lease := range leases {
-			if dlmfs.PassOnTag(lease) == name {
-				d.schedule(lease, taggedLease, flagDelay)
-			}
-		}
-		return
-	}
 	switch {
+	case c.kind == wholeDomain:
+		d.list(ctx)
+	case c.kind == passOnTag:
+		d.findLease(name)
 	case c.kind == flagFile:
 		if !d.lowerFlag(name) {
 			d.checkAgain(name, c)
@@ -193,6 +182,27 @@ func (d *domain) examine(ctx context.Context, name string, c check) {
 		d.passOn(ctx, name)
 	default:
 		d.watchClose(name, unix.IN_CLOSE_NOWRITE)
+	}
+}
+
+// list schedules a check for each file that needs one. It finds none if the domain was left.
+func (d *domain) list(ctx context.Context) {
+	names, _ := dlmfs.List(d.path, ctx.Err)
+	for _, name := range names {
+		d.onCreate(name)
+		if !dlmfs.IsGate(name) && dlmfs.IsRefused(filepath.Join(d.path, name)) {
+			d.onTouch(name)
+		}
+	}
+}
+
+// findLease schedules a check for the lease of a tag, whose name has only a hash.
+func (d *domain) findLease(tag string) {
+	leases, _ := dlmfs.TaggedLeases(d.path) // it fails only if the domain was left
+	for _, lease := range leases {
+		if dlmfs.PassOnTag(lease) == tag {
+			d.schedule(lease, taggedLease, flagDelay)
+		}
 	}
 }
 

@@ -20,6 +20,10 @@ import (
 // eventPause lets events collect, so that a program that creates many locks does not wake the sweep for each.
 const eventPause = 5 * time.Millisecond
 
+// newDomainDelay outlasts the second join of a node that stops (dlmfs.HandOver). If the sweep had that directory open
+// at its removal, the node would leave the domain only at the sweep's close, and the stop would not wait for that.
+const newDomainDelay = 250 * time.Millisecond
+
 // sweep is the state of Run. It learns of new files and of closes through inotify(7), which keeps nothing open.
 type sweep struct {
 	mount    string
@@ -92,12 +96,12 @@ func (s *sweep) close(events *os.File) {
 func (s *sweep) scan(ctx context.Context) {
 	entries, _ := os.ReadDir(s.mount) // it fails after an unmount, which is the next event
 	for _, entry := range entries {
-		s.addDomain(ctx, entry.Name())
+		s.addDomain(ctx, entry.Name(), 0)
 	}
 }
 
-// addDomain examines all files of a domain, and from then on its new ones.
-func (s *sweep) addDomain(ctx context.Context, name string) {
+// addDomain examines all files of a domain, and from then on its new ones. It lists the domain after the delay.
+func (s *sweep) addDomain(ctx context.Context, name string, delay time.Duration) {
 	if !dlmfs.HasFlags(name) { // clinit's leases never pass on either
 		return
 	}
@@ -113,7 +117,7 @@ func (s *sweep) addDomain(ctx context.Context, name string) {
 		watch: map[string]int{},
 	}
 	s.domains[name] = d
-	go d.run(ctx)
+	go d.run(ctx, delay)
 }
 
 func (s *sweep) dropDomain(name string) {
@@ -141,7 +145,7 @@ func (s *sweep) dispatch(ctx context.Context, events []byte) (unmounted bool) {
 			s.scan(ctx)
 		case !known || mask&unix.IN_IGNORED != 0:
 		case about.domain == nil && mask&unix.IN_CREATE != 0:
-			s.addDomain(ctx, name)
+			s.addDomain(ctx, name, newDomainDelay)
 		case about.domain == nil:
 			s.dropDomain(name)
 		case about.file != "":
