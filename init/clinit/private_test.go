@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/sirupsen/logrus"
 )
@@ -176,7 +177,15 @@ func TestPrivateTableHidesMessages(t *testing.T) {
 	r := newRig(t, failingLines)
 	do(t, os.Chmod(r.config.Table, 0o600))
 	r.logToFile()
-	failLines(r, "", func(name string) string { return "see " + filepath.Join(r.config.Dir, "private", name+".line") })
+	failLines(r, "no MESSAGE", func(string) string { return "no MESSAGE" })
+	eventually(t, "root finds the message in the report", func() bool {
+		report, err := ReadReport(r.config)
+		return err == nil && strings.Count(fmt.Sprintf("%+v", report), "no MESSAGE") >= 4
+	})
+	public, err := ReadPublicReport(r.config)
+	if text := fmt.Sprintf("%+v", public); err != nil || !strings.Contains(text, "see "+r.config.privateDir()+"/wait.line") {
+		t.Errorf("the public report is %s, %v", text, err)
+	}
 	if got := r.file("run/private/wait.line"); got != "a: no MESSAGE" {
 		t.Errorf("root reads %q", got)
 	}
@@ -208,4 +217,23 @@ func TestCommandDoesNotFindItself(t *testing.T) {
 	r := newRig(t, name+":a:run,:test:"+search+name+":b:run,:wait:"+search+":::check:"+name+"="+search)
 	r.start()
 	r.tell(name, "run", Done)
+}
+
+// Each text has its own reference, also within one millisecond, and keeps it.
+func TestReferences(t *testing.T) {
+	var h hiddenOutputs
+	now := time.Now()
+	first, second := h.hide("f", `a "b"`, now), h.hide("f", "c", now)
+	if again := h.hide("f", `a "b"`, now.Add(time.Hour)); again != first {
+		t.Errorf("the reference %q has become %q", first, again)
+	}
+	if got := string(h.reveal(fmt.Appendf(nil, "[%q,%q]", first, second))); got != `["a \"b\"","c"]` {
+		t.Errorf("got %s", got)
+	}
+	for i := range maxOutputs {
+		h.hide("f", fmt.Sprint(i), now)
+	}
+	if got := string(h.reveal([]byte(second))); got != second {
+		t.Errorf("an old text is still kept: %s", got)
+	}
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -73,7 +74,12 @@ func TestSlips(t *testing.T) {
 
 	do(t, os.Chmod(r.config.Table, 0o600))
 	use(lines + "secret:fs:run,:wait:mount -t ext4 /dev/sdc1 /srv\n")
-	allReport(t, all, problem(3, "a probable error"))
+	allReport(t, all, problem(3, "a file system of type ext4 in group secret, which runs on all nodes at once"))
+	eventually(t, "other users see only that there is a problem", func() bool {
+		public, _ := ReadPublicReport(r.config)
+		_, reasons := public.Health()
+		return slices.Equal(reasons, []string{problem(3, "a probable error")})
+	})
 	use(lines + "secret:fs:run,:wait:mount -t ext4 /dev/sdc1 /srv\n:::local:secret\n")
 	allReport(t, all)
 }

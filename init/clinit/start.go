@@ -130,7 +130,7 @@ func (d *daemon) setUpEngine(saved *state) error {
 		Log:        d.Log,
 		Now:        time.Now,
 		Private:    d.private,
-		SaveOutput: func(group, kind, text string) string { return saveOutput(d.Config, group, kind, text) },
+		HideOutput: d.hideOutput,
 		Post:       d.post,
 		Changed:    d.markDirty,
 		Overload:   d.overload,

@@ -242,7 +242,19 @@ type savedReport struct {
 
 // ReadReport reads the report file of the daemon that c describes, without contacting the daemon.
 // It returns ErrNoDaemon if no daemon is running.
+//
+// For root, the report can quote the table and the output of its commands.
 func ReadReport(c Config) (Report, error) {
+	r, err := ReadPublicReport(c)
+	if err != nil {
+		return r, err
+	}
+	return c.withDefaults().withPrivate(r), nil
+}
+
+// ReadPublicReport is like [ReadReport], but returns what every user can read, also to root. Use it for a report
+// that others will see, because a table and its commands' output may contain passwords.
+func ReadPublicReport(c Config) (Report, error) {
 	var r savedReport
 	c = c.withDefaults()
 	text, err := os.ReadFile(c.reportPath())

@@ -7,7 +7,9 @@ import (
 	"errors"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/o2cb-go/o2cb/internal/lazy"
@@ -84,4 +86,14 @@ func (c Command) Finds(commandLine string) (finds, kills bool) {
 		}
 	}
 	return finds, kills
+}
+
+var plainCommand = lazy.Regexp(`^(exec +)?[\w./+-]+( +[\w./,:@%+=-]+)*$`)
+
+// IsPlain reports whether the command is one program with literal arguments. ps(1) shows those in any case, so hiding
+// the command protects no password. env(1) does not count, because it turns its arguments into variables.
+func (c Command) IsPlain() bool {
+	isEnv := func(word string) bool { return filepath.Base(word) == "env" }
+	words := strings.Fields(c.Text)
+	return plainCommand().MatchString(c.Text) && !slices.ContainsFunc(words, isEnv) && words[0] != "export"
 }

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
+	"github.com/o2cb-go/o2cb/internal/recipient"
 	"github.com/o2cb-go/o2cb/internal/rootpath"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/libo2cb/fencefile"
@@ -47,7 +48,7 @@ func configFiles(root, nextTable string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	names := []string{ClusterFile[1:], TableFile[1:], settingsName}
+	names := []string{ClusterFile[1:], TableFile[1:], settingsName, recipient.WebhookFile[1:]}
 	for _, name := range nfsNames(root) {
 		names = append(names, nfsPath(name)[1:])
 	}

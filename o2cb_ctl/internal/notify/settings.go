@@ -101,6 +101,7 @@ func (w *settingsWatch) tellFormer(now time.Time, send func(to string) time.Dura
 // readSettings returns this machine's settings, or none if the file cannot be read. Errors in single lines do not matter here.
 func readSettings() *settings.Settings {
 	if s, _, _, err := settings.LoadMachine("/"); err == nil {
+		s.Notify = recipient.Expand("/", s.Notify) // a last message must reach the URL even if its file is gone
 		return s
 	}
 	return &settings.Settings{}

@@ -46,7 +46,7 @@ type Desired struct {
 	FenceRestart    *bool             `json:"fence_restart,omitempty"`    // O2CB_FENCE_RESTART; by default it is left alone
 	WatchdogFencing string            `json:"watchdog_fencing,omitempty"` // O2CB_WATCHDOG_FENCING: "true", "false" or seconds; by default it is left alone
 	Cltab           string            `json:"cltab,omitempty"`            // the text of /etc/cltab; by default it is left alone
-	CltabPrivate    bool              `json:"cltab_private,omitempty"`    // only root may read the table, and no difference shows it
+	CltabPrivate    bool              `json:"cltab_private,omitempty"`    // no message quotes the table
 	NFSPackages     map[string]string `json:"nfs_packages,omitempty"`     // the texts of files in /etc/hanfs, by the names of their packages; needs Cltab
 	DryRun          bool              `json:"dry_run,omitempty"`          // report the steps, and change nothing
 }

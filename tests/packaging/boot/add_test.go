@@ -151,7 +151,7 @@ func testAddKilled(t *testing.T, alpha, beta *lab.Node) {
 		if n == on[0] {
 			state = "enabled-runtime"
 		}
-		prints(t, n, "systemctl is-enabled site clinit; grep -c service:site /etc/cltab; stat -c %a /etc/cltab", state+"\nenabled\n1\n644\n")
+		prints(t, n, "systemctl is-enabled site clinit; grep -c service:site /etc/cltab; stat -c %a /etc/cltab", state+"\nenabled\n1\n600\n")
 		rig.Await(t, n, "the verdict", "o2cb_ctl status --check", "o2cb_ctl status")
 	}
 	prints(t, beta, "head -n 1 /etc/cltab", "# A comment of beta\n")

@@ -142,7 +142,7 @@ func testNodeAdd(t *testing.T, c *lab.Cluster) {
 		mount --bind /srv/data/www /srv/by-hand`)
 	alpha.WriteFile("/usr/bin/server", []byte(server), 0o755)
 	alpha.MustRun("systemctl", "enable", "--now", "clinit")
-	if out := alpha.MustRun("o2cb_ctl", "node", "add", "gamma").Stdout; !strings.Contains(out, "/etc/cltab needs: server is missing") {
+	if out := alpha.MustRun("o2cb_ctl", "node", "add", "gamma").Stdout; !strings.Contains(out, "/etc/cltab needs: /etc/cltab:1: server is missing") {
 		t.Errorf("node add does not name the missing program:\n%s", out)
 	}
 	prints(t, gamma, "systemctl is-active clinit; systemctl is-enabled clinit", "inactive\ndisabled\n")

@@ -22,7 +22,8 @@ func TestForm(t *testing.T) {
 
 	here.WriteFile(rig.ConfigPath, []byte(rig.Config(c)), 0o644)
 	here.WriteFile("/etc/default/o2cb", []byte("O2CB_ENABLED=true\nO2CB_BOOTCLUSTER="+rig.Name+"\nO2CB_HEARTBEAT_THRESHOLD=7\n"), 0o644)
-	here.WriteFile("/etc/cltab", []byte("web:a:run:respawn:exec sleep 1000000\n:::cluster:web\n:::boot:web=run\n"), 0o600)
+	here.WriteFile("/etc/cltab", []byte("web:a:run:respawn:exec sleep 1000000\n:::cluster:web\n:::boot:web=run\n"), 0o644)
+	here.MustShell("echo O2CB_NOTIFY=http://127.0.0.1:1/SECRET >>/etc/default/o2cb")
 	for _, n := range c.Nodes() {
 		n.WriteFile("/etc/ocfs2/heartbeats", []byte(c.Disk(0)+"\n"), 0o644)
 	}
@@ -37,6 +38,10 @@ func TestForm(t *testing.T) {
 		t.Errorf("clbuild says %q", got)
 	}
 	const private = `test "$(stat -c %a /etc/cltab)" = 600`
+	for _, n := range c.Nodes() {
+		n.MustShell(private + ` && ! grep SECRET /etc/default/o2cb && grep SECRET /etc/ocfs2/webhook &&
+			test "$(stat -c %a /etc/ocfs2/webhook)" = 600 && o2cb_ctl configure --notify ''`)
+	}
 	there.MustShell(private + " && chmod 644 /etc/cltab")
 	here.MustRun("clbuild", "--force") // the text is the same, but the copy is exposed
 	there.MustShell(private)

@@ -112,7 +112,7 @@ web:down:stop,:wait:sleep 1
 }
 
 // TestLeavesDuringRestart: a group leaves at the moment at which its line is started again. The log blames the line,
-// with its message, and has no error about the start that was canceled.
+// names the file with its message, and has no error about the start that was canceled.
 func TestLeavesDuringRestart(t *testing.T) {
 	c := start(t, 2, `:::log:/var/log/lines.log
 web:a:run,:respawn:sleep 1.1; echo no database; exit 1
@@ -121,7 +121,8 @@ web:a:run,:respawn:sleep 1.1; echo no database; exit 1
 `)
 	c.Node(0).MustRun("clinit", "web", "run")
 	for _, n := range c.Nodes() {
-		await(t, n, "grep 'web leaves this node.*line a ended with status 1: no database' /tmp/clinit.log")
+		await(t, n, "grep 'web leaves this node.*line a ended with status 1: see /run/clinit/private/web.line' /tmp/clinit.log")
+		n.MustRun("grep", "no database", "/run/clinit/private/web.line")
 	}
 	for _, n := range c.Nodes() {
 		endsWith(t, n, "grep -E 'could not be started|status 126' /tmp/clinit.log", 1, "")

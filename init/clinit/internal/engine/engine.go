@@ -35,8 +35,8 @@ type Options struct {
 
 	// Private reports whether the output of the lines must be hidden.
 	Private func() bool
-	// SaveOutput gets the hidden output of a "check" or "line" that has failed, and returns the path of its file.
-	SaveOutput func(group, kind, text string) string
+	// HideOutput gets the output of a "check" or "line" that has failed, and returns the text to show in its place.
+	HideOutput func(group, kind, tag, text string) string
 	// Post queues a function for the goroutine that owns the engine. It returns false if that goroutine has ended.
 	Post func(func()) bool
 	// Changed is called in that goroutine when the state of a group has changed.

@@ -132,7 +132,7 @@ func (e events) Ended(id process.ID, status int, left bool) {
 			e.Log.Warnf("%s ended with status %d", id, status)
 		}
 		if text := e.hiddenOutput[id.Number]; text != "" && status != 0 {
-			e.SaveOutput(g.Name, "check", id.Tag+": "+text+"\n")
+			g.Said(id.Number, e.HideOutput(g.Name, "check", id.Tag, text))
 		}
 		delete(e.hiddenOutput, id.Number)
 		delete(e.pids, id.Number)
@@ -164,7 +164,7 @@ func (e events) Said(id process.ID, text string) {
 			// Keep the text until Ended knows the status. It is saved only if the check has failed.
 			e.hiddenOutput[id.Number], text = text, ""
 		default:
-			text = "see " + e.SaveOutput(g.Name, "line", id.Tag+": "+text+"\n")
+			text = e.HideOutput(g.Name, "line", id.Tag, text)
 		}
 		g.Said(id.Number, text)
 	})

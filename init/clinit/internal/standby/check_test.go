@@ -3,6 +3,7 @@
 package standby
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -57,12 +58,32 @@ func TestCheck(t *testing.T) {
 	}
 }
 
-// TestPrivate: every user can read the report, so it must not quote a private table.
+// TestPrivate: every user can read the report. It names a missing program, but no other word of a command.
 func TestPrivate(t *testing.T) {
-	for _, line := range []string{"web:a:run,:respawn:/opt/secret/server", "web:a:test:test:mountpoint -q /srv/secret"} {
-		o := Check(t.Context(), Request{Node: "beta", Path: "cltab", Text: line + "\n:::cluster:web\n", Private: true}).Obstacles["web"]
-		if o.What != "beta lacks what cltab:1 needs" || strings.Contains(o.Fix, "secret") {
-			t.Errorf("%s: %+v", line, o)
+	for command, want := range map[string]string{
+		"/opt/shop/server -pSECRET": "/opt/shop/server is missing on beta",
+		"shop-server -pSECRET":      "shop-server is missing on beta",
+		"PASSWORD= SECRET shop":     "beta lacks what cltab:1 needs",
+	} {
+		text := "web:a:run,:respawn:" + command + "\n:::cluster:web\n"
+		o := Check(t.Context(), Request{Node: "beta", Path: "cltab", Text: text, Private: true}).Obstacles["web"]
+		if o.What != want || strings.Contains(o.Fix, "SECRET") {
+			t.Errorf("%s: %+v", command, o)
+		}
+	}
+}
+
+// TestPrivateDefinitions: the check makes the definition of a guest private, and no other file that the table names.
+func TestPrivateDefinitions(t *testing.T) {
+	const definition = "<domain><name>vm1</name><uuid>0b0a4e8e-4f4b-4a55-9d0e-3c1f6f0f7a11</uuid></domain>"
+	for text, want := range map[string]os.FileMode{definition: 0o600, "<other/>": 0o644} {
+		file := filepath.Join(t.TempDir(), "vm1.xml")
+		if err := errors.Join(os.WriteFile(file, []byte(text), 0o600), os.Chmod(file, 0o644)); err != nil {
+			t.Fatal(err)
+		}
+		Check(t.Context(), Request{Node: "beta", Path: "cltab", Text: ":::guest:vm1=" + file + "\n", Private: true})
+		if info, err := os.Stat(file); err != nil || info.Mode() != want {
+			t.Errorf("%s: got %v, %v, want %v", text, info.Mode(), err, want)
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/o2cb-go/o2cb/init/clinit/build"
 	"github.com/o2cb-go/o2cb/internal/shellword"
 	"github.com/o2cb-go/o2cb/internal/sysctl"
 	"github.com/o2cb-go/o2cb/libo2cb"
@@ -28,6 +29,7 @@ import (
 const installTimeout = 10 * time.Second
 
 // newAfterInstall returns the verb that gives a running node what a boot with this package would give it.
+// It also hides the secrets that an earlier version has left readable.
 func newAfterInstall(env *front.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:     "after-install",
@@ -36,10 +38,11 @@ func newAfterInstall(env *front.Env) *cobra.Command {
 		Args:    cobra.NoArgs,
 		PreRunE: func(*cobra.Command, []string) error { return env.RefuseRoot() },
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			hideErr := build.HideSecrets(cmd.Context(), "/")
 			if !isRunningSystem() {
-				return nil
+				return hideErr
 			}
-			return errors.Join(loadIfOnline(cmd.Context(), env), addBarriers(cmd.Context(), env))
+			return errors.Join(hideErr, loadIfOnline(cmd.Context(), env), addBarriers(cmd.Context(), env))
 		},
 	}
 }

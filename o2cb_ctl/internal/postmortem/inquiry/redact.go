@@ -30,12 +30,34 @@ func redactSettings(text []byte) []byte {
 	return notifySetting().ReplaceAll(text, []byte("${1}"+postmortem.Omitted))
 }
 
+// bootPassword matches a parameter of the kernel that has a password, such as rd.iscsi.password=. bootLogin matches the
+// users and passwords in a value such as netroot=iscsi:USER:PASSWORD@HOST. The first group is the part that is kept.
+var (
+	bootPassword = lazy.Regexp(`(?i)((?:pass(?:word|wd|phrase)?|secret|token)=)(?:"[^"\n]*"|\S+)`)
+	bootLogin    = lazy.Regexp(`(?i)(iscsi:|://)\S+@`)
+)
+
+// redactKernel omits the passwords on the kernel's command line, which the kernel's log repeats in several forms.
+func redactKernel(text []byte) []byte {
+	text = bootPassword().ReplaceAll(text, []byte("${1}"+postmortem.Omitted))
+	return bootLogin().ReplaceAll(text, []byte("${1}"+postmortem.Omitted+"@"))
+}
+
+// redactKernelString applies redactKernel to a match of jsonString.
+func redactKernelString(match []byte) []byte {
+	parts := jsonString().FindSubmatch(match)
+	var value string
+	_ = json.Unmarshal(parts[2], &value) // the document is valid
+	quoted, _ := json.Marshal(string(redactKernel([]byte(value))))
+	return fmt.Appendf(nil, "%s%s", parts[1], quoted)
+}
+
 // redactGroups is redactMessages for the output of clstat. It also omits the values of the keys that jsonString
 // names.
 func redactGroups(text []byte) []byte { return redactJSON(text, true) }
 
 // groupProblem matches a problem of the groups in the JSON of status and doctor. The first group is what precedes its text.
-var groupProblem = lazy.Regexp(`("check":\s*"groups",\s*"state":\s*"\w+",\s*"found":\s*)"(?:[^"\\]|\\.)*"`)
+var groupProblem = lazy.Regexp(`("check":\s*"groups",(?:\s*"(?:state|code|subject)":\s*"(?:[^"\\]|\\.)*",)*\s*"found":\s*)"(?:[^"\\]|\\.)*"`)
 
 // redactProblems omits the texts of the problems that groupProblem matches, because they can quote the output of a
 // command. The file groups.json of the report has their facts.
@@ -56,7 +78,7 @@ func redactJSON(text []byte, byKey bool) []byte {
 		parts := jsonString().FindSubmatch(match)
 		var value string
 		_ = json.Unmarshal(parts[2], &value) // the document is valid
-		value = postmortem.Redact(value)
+		value = string(redactKernel([]byte(postmortem.Redact(value))))
 		if byKey && parts[1] != nil {
 			value = postmortem.Omitted
 		}
@@ -76,7 +98,7 @@ func redactedHistory(node string, from time.Time, log []byte) []byte {
 	if err != nil {
 		return fmt.Appendln(nil, err)
 	}
-	return append(text, '\n')
+	return append(jsonString().ReplaceAllFunc(text, redactKernelString), '\n')
 }
 
 // redactFailure returns the answer of a command that has failed: its error message, but no part of a document.

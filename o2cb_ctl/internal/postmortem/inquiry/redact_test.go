@@ -58,3 +58,30 @@ func TestProblemsOfGroups(t *testing.T) {
 		}
 	}
 }
+
+func TestRedactKernel(t *testing.T) {
+	for _, parameter := range []string{
+		"rd.iscsi.password=SECRET", "rd.iscsi.in.password=SECRET", `ISCSI_PASSWORD="SECRET SECRET"`,
+		"netroot=iscsi:user:SECRET:back:SECRET@SECRET@192.0.2.9::3260::iqn.2027-01.org.example:a", "root=cifs://user:SECRET@gamma/root",
+	} {
+		line := "Kernel command line: ro " + parameter + " elfcorehdr=0x1"
+		quoted, _ := json.Marshal(line)
+		for _, got := range [][]byte{redactKernel([]byte(line)), redactMessages(quoted), redactKernelString(quoted)} {
+			if text := string(got); strings.Contains(text, "SECRET") || !strings.Contains(text, " elfcorehdr=0x1") {
+				t.Errorf("got %s", text)
+			}
+		}
+	}
+}
+
+// The filter must match the JSON that doctor and status really print.
+func TestRedactProblems(t *testing.T) {
+	text, _ := json.MarshalIndent([]doctor.Result{
+		{Check: "groups", State: doctor.Warning, Code: "check-failed", Subject: `web:"a"`, Found: "SECRET"},
+		{Check: "groups", State: doctor.Warning, Found: "SECRET"},
+		{Check: "kernel", State: doctor.Warning, Found: "kept"},
+	}, "", "  ")
+	if got := string(redactProblems(text)); strings.Contains(got, "SECRET") || !strings.Contains(got, "kept") {
+		t.Errorf("got %s", got)
+	}
+}

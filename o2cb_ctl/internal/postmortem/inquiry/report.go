@@ -49,7 +49,7 @@ func reportFiles(node string) []reportFile {
 		{"why.json", "the last end of the node", "O2CB why --no-peers --json", redactMessages},
 		{"history.json", "what the logs have about the cluster, of a week", fmt.Sprintf("O2CB %s --since %d", LogsVerb, week.Unix()),
 			func(log []byte) []byte { return redactedHistory(node, week, log) }},
-		{"kernel.txt", "the kernel's log", "dmesg", nil},
+		{"kernel.txt", "the kernel's log", "dmesg", redactKernel},
 	}
 }
 

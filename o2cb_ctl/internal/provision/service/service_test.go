@@ -129,15 +129,6 @@ func TestMissing(t *testing.T) {
 	}
 }
 
-func TestHasSecret(t *testing.T) {
-	for line, want := range map[string]bool{"PGPASSWORD=x psql": true, "mysql --password x": true, "API_KEY=x run": true, "redis --requirepass x": true, "http://ann:x@host/": true,
-		"http://192.0.2.80:8080/a@b": false, "unit:passenger.service": false, "smbclient --no-pass --list=127.0.0.1": false} {
-		if HasSecret(line) != want {
-			t.Errorf("%s: got %v", line, !want)
-		}
-	}
-}
-
 // checkRoundTrip adds a service to a table and removes it again. No value may reach another group.
 func checkRoundTrip(t *testing.T, s Spec) {
 	t.Helper()

@@ -244,8 +244,3 @@ func (w *writer) option(name, value string) error {
 	}
 	return nil
 }
-
-var secret = lazy.Regexp(`(?i)(pass|pwd|secret|token|credential)\w*=|key=|--\w*(pass|token|secret)[\w-]* |://[^/\s]*:[^/\s]*@`)
-
-// HasSecret reports whether a line seems to contain a password.
-func HasSecret(line string) bool { return secret().MatchString(line) }

@@ -48,7 +48,7 @@ argument_specs:
       o2cb_cltab_private:
         type: bool
         default: false
-        description: The table has passwords. Only root can read it, and --diff does not show it.
+        description: The table has passwords, so no message of the play quotes it.
       o2cb_nfs_packages:
         type: dict
         default: {}
