@@ -16,7 +16,7 @@ import (
 var shortcuts = []fault{
 	{"no gate", []piece{
 		{"\tif q.gated && q.level == Exclusive {\n", "\tif false {\n"},
-		{"\tif gatedWriter || isNew || b.queues != nil {\n", "\tif false && gatedWriter {\n"},
+		{"\tif !gatedWriter && !isNew && !readsAtGate && b.queues == nil {\n\t\tb.showWaiter()\n\t\treturn b.openLock(false)\n", "\tif true || gatedWriter {\n\t\treturn b.openLock(isNew)\n"},
 	}},
 	{"no claim", []piece{
 		{"\terr := lockfd.SetRange(t.File.FD, lockfd.Range(unix.F_WRLCK, at, ClaimByte, 1))\n", "\tvar err error\n"},
