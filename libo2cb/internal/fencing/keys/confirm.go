@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -140,9 +139,7 @@ func (d *diskWait) round(ctx context.Context, c *cluster.Cluster, device string)
 			return nil, err
 		}
 	}
-	// A node that an administrator has seen to be off writes nothing, even if the disk refuses to remove its key.
-	unconnected := slices.DeleteFunc(Unconnected(d.Machine, c), d.isConfirmedOff)
-	maps.DeleteFunc(d.lastSilent, func(k key, _ time.Time) bool { return d.isConfirmedOff(k.node()) })
+	unconnected := Unconnected(d.Machine, c)
 	d.tracker.loadExpiredBlocks(unconnected)
 
 	// If no node has been silent, the keys do not matter. So a disk that cannot list them delays nothing.
@@ -152,6 +149,12 @@ func (d *diskWait) round(ctx context.Context, c *cluster.Cluster, device string)
 	}
 
 	o, err := d.remove(ctx, c, func(keys []key) []key { return d.tracker.expiredKeys(keys, watchAlways) })
+	// A node that an administrator has seen to be off writes nothing, so a service may start although the disk refuses
+	// to remove its key. The removal is still tried first, in case that node is only paused. A mount can be repeated
+	// later, so it does not take that risk.
+	if err != nil && device == "" && !errors.Is(err, ErrFenced) && d.allConfirmedOff(unconnected) {
+		return nil, nil
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -196,6 +199,16 @@ func (d *diskWait) isSilent(node int, absentAt time.Time) bool {
 		// "What is not protected" in docs/fencing.md.
 		return s.stalled && slices.Contains(d.tracker.slotMap, node)
 	})
+}
+
+// allConfirmedOff reports whether each node that is silent, or was so during this wait, is confirmed to be off.
+func (d *diskWait) allConfirmedOff(unconnected []int) bool {
+	for k := range d.lastSilent {
+		if !d.isConfirmedOff(k.node()) {
+			return false
+		}
+	}
+	return !slices.ContainsFunc(unconnected, func(node int) bool { return d.isSilent(node, time.Time{}) && !d.isConfirmedOff(node) })
 }
 
 // isConfirmedOff reports whether "fence --confirm-off" has ended all heartbeats of a node that count for the disk. The
