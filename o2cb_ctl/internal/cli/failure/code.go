@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/o2cb-go/o2cb/internal/dlmfs"
 	"github.com/o2cb-go/o2cb/internal/fstab"
 	"github.com/o2cb-go/o2cb/internal/latemount"
 	"github.com/o2cb-go/o2cb/internal/libvirt/guestlock"
@@ -226,6 +227,7 @@ func lockCodes() []codeRule {
 			"another user of this machine could remove the locks of this directory"),
 		is("E_DLMFS", "libo2dlm.ErrDLMFS", libo2dlm.ErrDLMFS, "the directory is a dlmfs, which a lock of one node alone must not use"),
 		is("E_NOT_ONLINE", "libo2dlm.ErrOffline", libo2dlm.ErrOffline, "the cluster is not online or no region runs"),
+		is("E_JOIN_WAITS", "dlmfs.ErrMustWait", dlmfs.ErrMustWait, "another node uses only volumes that are not mounted here"),
 	}
 }
 
