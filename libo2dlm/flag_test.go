@@ -23,6 +23,12 @@ import (
 func sweptMount(t *testing.T) string {
 	t.Helper()
 	mount := newMount(t)
+	announceSweep(t, mount)
+	return mount
+}
+
+func announceSweep(t *testing.T, mount string) {
+	t.Helper()
 	var st unix.Stat_t
 	if err := unix.Stat(mount, &st); err != nil {
 		t.Fatal(err)
@@ -32,7 +38,6 @@ func sweptMount(t *testing.T) string {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { announcement.Close() })
-	return mount
 }
 
 func flagOf(mount, lock string) string { return filepath.Join(mount, domain, dlmfs.Flag(lock)) }
@@ -75,12 +80,14 @@ func TestFlagFollowsHold(t *testing.T) {
 	wantNoFlag(t, d, mount, "r")
 }
 
-// Without a sweep, the flag of a killed process would stay for ever.
+// Without a sweep, the flag of a killed process would stay for ever. A hold gets its flag when the sweep is back.
 func TestNoFlagWithoutSweep(t *testing.T) {
 	mount := newMount(t)
 	d := joinNode(t, mount, libo2dlm.JoinOptions{})
 	defer release(t, lock(t, d, "r"))
 	wantNoFlag(t, d, mount, "r")
+	announceSweep(t, mount)
+	eventually(t, "the flag is raised", func() bool { return hasFlagFile(mount, "r") })
 }
 
 // A holder that waits for requests must not hold them back.

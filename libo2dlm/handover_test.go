@@ -141,7 +141,7 @@ func TestDisownWithFullTable(t *testing.T) {
 	d, other := joinNode(t, mount, libo2dlm.JoinOptions{}), joinNode(t, mount, libo2dlm.JoinOptions{})
 	h := lock(t, d, "r")
 	eventually(t, "the request has ended", func() bool { return d.Requests() == 0 })
-	eventually(t, "the hold has closed its gate and its timer", d.FlagsAreSettled)
+	eventually(t, "the hold has closed its gate", d.FlagsAreSettled)
 	restore := fillDescriptors(t, 0)
 	_, err := h.Disown()
 	restore()

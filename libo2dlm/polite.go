@@ -38,6 +38,9 @@ const (
 	// that never used the lock delays it by less than two seconds.
 	lateTests = 3
 
+	// maxFirstTests is how many requests of a domain can make their first test at the same time.
+	maxFirstTests = 4
+
 	// retryTime is how long a request keeps the gate for a caller that may call Lock again after a timeout.
 	retryTime = 20 * time.Millisecond
 )
@@ -59,12 +62,18 @@ const (
 // leave requests in the kernel.
 func (a flagAnswer) mayBeUp() bool { return a == flagIsUp || a == flagIsLate }
 
-// testFlag finds out whether another node holds a lock at a level that excludes this one. It takes
-// lockflag.Timeout at most. It may be called on a wait thread.
-func (d *Domain) testFlag(dir *lockdir.Dir, lock string, level Level) flagAnswer {
+// testFlag finds out whether another node holds the lock at a level that excludes this one. It waits for a place
+// in turns, and then takes lockflag.Timeout at most. It may be called on a wait thread.
+func (r *resource) testFlag(turns chan struct{}, dir *lockdir.Dir, level Level) flagAnswer {
+	d, lock := r.domain, r.name
 	// A process that is killed during its test leaves a stale flag too.
 	if !lockflag.IsSwept(d.claimDir, dir.FD) {
 		return flagIsUnknown
+	}
+	turns <- struct{}{}
+	defer func() { <-turns }()
+	if !r.hasWaiter() {
+		return flagIsLate
 	}
 	answer := flagIsUnknown
 	done := make(chan struct{})
@@ -114,7 +123,7 @@ func (r *resource) pollForTry(q request) bool {
 	}
 	for began := time.Now(); isWaiting(); {
 		r.pauseBetweenTests(time.Since(began) / tryPollPart)
-		if isWaiting() && !d.testFlag(q.dir, r.name, q.level).mayBeUp() {
+		if isWaiting() && !r.testFlag(d.flags.pollTests, q.dir, q.level).mayBeUp() {
 			return true
 		}
 	}
@@ -151,7 +160,7 @@ func (r *resource) pauseBetweenTests(extra time.Duration) {
 // checkFlagEarly returns errFlagged if a try must not wait for the gate. It runs on the wait thread, as do the
 // methods below.
 func (b *blockingRequest) checkFlagEarly() error {
-	if b.resource.domain.testFlag(b.dir, b.resource.name, b.level) == flagIsUp {
+	if b.firstTest(b.level) == flagIsUp {
 		return errFlagged
 	}
 	if b.grace != nil {
@@ -160,58 +169,58 @@ func (b *blockingRequest) checkFlagEarly() error {
 	return nil
 }
 
+func (b *blockingRequest) firstTest(level Level) flagAnswer {
+	return b.resource.testFlag(b.resource.domain.flags.firstTests, b.dir, level)
+}
+
+// isClear reports whether an open gate has the value gateIsClear.
+func isClear(gate int) bool {
+	value, err := dlmfs.ReadBlock(gate)
+	return err == nil && value[0] == gateIsClear
+}
+
 // checkFlagAtGate returns nil when a request that holds the gate may wait for the lock in the kernel.
-func (b *blockingRequest) checkFlagAtGate(gate int) error {
-	if value, err := dlmfs.ReadBlock(gate); err != nil || value[0] == gateUnflagged {
-		return nil
+func (b *blockingRequest) checkFlagAtGate() error {
+	if b.queueing != dontWait {
+		return b.pollForLock()
 	}
-	var answer flagAnswer
-	if b.queueing == dontWait {
-		answer = b.resource.domain.testFlag(b.dir, b.resource.name, b.level)
-		if answer.mayBeUp() {
-			return errFlagged
-		}
-	} else {
-		var err error
-		if answer, err = b.pollForLock(); err != nil {
-			return err
-		}
+	if b.firstTest(b.level).mayBeUp() {
+		return errFlagged
 	}
-	// No exclusive holder can come while this request has the gate, so the next request needs no test.
-	if answer == flagIsDown {
-		_ = dlmfs.WriteBlock(gate, []byte{gateUnflagged})
+	if b.grace != nil {
+		b.grace.restart()
 	}
 	return nil
 }
 
 // pollForLock waits while an exclusive holder has raised the flag. The flags of readers do not count, because only a
 // request in the kernel keeps new readers out.
-func (b *blockingRequest) pollForLock() (flagAnswer, error) {
+func (b *blockingRequest) pollForLock() error {
 	r := b.resource
-	test := func() flagAnswer { return r.domain.testFlag(b.dir, r.name, Shared) }
-	answer := test()
-	for tests := 1; answer == flagIsLate && tests < lateTests && r.hasWaiter(); tests++ {
-		answer = test()
+	answer := b.firstTest(Shared)
+	for tests := 1; answer == flagIsLate && tests < lateTests; tests++ {
+		answer = b.firstTest(Shared)
+	}
+	if answer == flagIsLate && !r.hasWaiter() {
+		return lockfd.ErrNoWaiter
 	}
 	if answer != flagIsUp {
-		return answer, nil
+		return nil
 	}
 	defer r.beginPolling()()
 	b.showWaiterOfNewLock()
 	for began := time.Now(); answer.mayBeUp(); {
 		if !b.awaitWaiter() {
-			return flagIsUnknown, lockfd.ErrNoWaiter
+			return lockfd.ErrNoWaiter
 		}
 		// A later call without a deadline has taken the request over. A stale flag must not hold it up.
 		if !r.hasPoliteWaiter() {
-			return flagIsUnknown, nil
+			return nil
 		}
 		r.pauseBetweenTests(time.Since(began) / lockPollPart)
-		if r.hasWaiter() {
-			answer = test()
-		}
+		answer = r.testFlag(r.domain.flags.pollTests, b.dir, Shared)
 	}
-	return answer, nil
+	return nil
 }
 
 // awaitWaiter reports whether a call still wants the request's grant, or does so again within retryTime.

@@ -108,10 +108,7 @@ func (d *domain) schedule(name string, k kind, pause time.Duration) {
 
 // run makes the checks when they are due.
 func (d *domain) run(ctx context.Context, listDelay time.Duration) {
-	// The watch comes before the list, so that no new file is missed. It fails only if the domain was left.
-	if _, err := d.sweep.watch(d.path, unix.IN_CREATE|unix.IN_ATTRIB, target{domain: d}); err != nil {
-		return
-	}
+	d.watchNewFiles()
 	d.schedule(".", wholeDomain, listDelay)
 	for ctx.Err() == nil {
 		checks, next := d.takeDue()
@@ -185,8 +182,17 @@ func (d *domain) examine(ctx context.Context, name string, c check) {
 	}
 }
 
+func (d *domain) watchNewFiles() (ok bool) {
+	_, err := d.sweep.watch(d.path, unix.IN_CREATE|unix.IN_ATTRIB, target{domain: d})
+	return err == nil
+}
+
 // list schedules a check for each file that needs one. It finds none if the domain was left.
 func (d *domain) list(ctx context.Context) {
+	// The watch comes before the list, so that no new file is missed. At the limit of watches, lists replace it.
+	if !d.watchNewFiles() {
+		d.schedule(".", wholeDomain, time.Second)
+	}
 	names, _ := dlmfs.List(d.path, ctx.Err)
 	for _, name := range names {
 		d.onCreate(name)

@@ -44,7 +44,7 @@ func (p party) usesFlag() bool {
 
 type parties struct {
 	all  [3]party
-	hint bool // the value of the gate
+	hint bool // the value of the gate asks for a test
 }
 
 // flagRules names the steps that are left out.
@@ -118,8 +118,8 @@ func (r flagRules) proceed(p *party, hint *bool, others party, held, released bo
 		p.flag, p.phase = false, awaitsGate
 		return "removes the flag"
 	case endsLateTest:
-		p.flag, p.phase, *hint = false, awaitsLock, false
-		return "removes the flag, and clears the hint"
+		p.flag, p.phase = false, awaitsLock
+		return "removes the flag"
 	case awaitsGate:
 		if others.gate {
 			return ""
@@ -136,6 +136,7 @@ func (r flagRules) proceed(p *party, hint *bool, others party, held, released bo
 		if held {
 			return ""
 		}
+		*hint = *hint && p.patient
 		*p = party{phase: holdsYoung, gate: !r.noKeptGate, flag: p.flag}
 		if released {
 			*p = party{phase: holdsUnflagged}

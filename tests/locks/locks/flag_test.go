@@ -30,6 +30,7 @@ func TestFlags(t *testing.T) {
 		{"cron", testCron},
 		{"value", testRefusalKeepsValue},
 		{"late grant", testLateGrant},
+		{"many pollers", testManyPollers},
 		{"stopped sweep", testStoppedSweep},
 		{"offline", testOfflineAfterRefusal},
 	})
@@ -93,6 +94,33 @@ func refusedJobs(d *libo2dlm.Domain, args []string) error {
 			}
 		})
 	}
+	all.Wait()
+	return errors.Join(errs...)
+}
+
+// awaitJobs N waits for each lock of the role jobs at the same time, with a deadline. It says "polling" when all do.
+func awaitJobs(d *libo2dlm.Domain, args []string) error {
+	count, err := strconv.Atoi(args[0])
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
+	defer cancel()
+	errs := make([]error, count)
+	var all sync.WaitGroup
+	for i := range count {
+		all.Go(func() {
+			var h *libo2dlm.Hold
+			if h, errs[i] = d.Lock(ctx, fmt.Sprint("job", i), libo2dlm.Exclusive); errs[i] == nil {
+				errs[i] = h.ReleaseAndDrop()
+			}
+		})
+	}
+	for d.Stats().Requests < count {
+		time.Sleep(10 * time.Millisecond)
+	}
+	time.Sleep(time.Second) // for the first tests
+	fmt.Println("polling")
 	all.Wait()
 	return errors.Join(errs...)
 }
@@ -205,6 +233,14 @@ func testRefusedCommands(t *testing.T, c *lab.Cluster) {
 		rig.Tool(t, "o2cb_ctl")+" locks")
 	holder.MustShell("kill -TERM " + group)
 	good(t, waiter)
+
+	// One that is terminated leaves no file.
+	group = startJob(t, holder, "", "ended")
+	waiter = other.Start(lab.Command{Args: []string{"sh", "-c", "exec " + lockCommand(t, "-w 5m", "ended", "true")}})
+	rig.Await(t, other, "the waiter polls", "ls -l /proc/[0-9]*/task/*/fd 2>&- | grep -q 'o2cb-wait .*/ended'", listFiles)
+	waiter.Kill(syscall.SIGTERM)
+	rig.Await(t, other, "the waiter has left no file", noRequest+" && ! "+listFiles+" | grep ended", listFiles)
+	holder.MustShell("kill -TERM " + group)
 }
 
 // All nodes try a lock at the same moment. One gets it, and the others exit while its job runs.
@@ -253,6 +289,21 @@ func testLateGrant(t *testing.T, c *lab.Cluster) {
 	c.Node(1).MustShell("! " + listFiles + " | grep late")
 }
 
+// Calls that poll many flags must not make each other's tests late, or none would see its flag go.
+func testManyPollers(t *testing.T, c *lab.Cluster) {
+	rig.Soak(t)
+	holder := c.Node(0).StartSelf("jobs", "300")
+	holder.WaitLine("held")
+	awaitFlag(t, c.Node(0), "job299")
+	waiter := c.Node(1).StartSelf("awaitjobs", "300")
+	waiter.WaitLine("polling")
+	released := time.Now()
+	holder.Kill(syscall.SIGTERM)
+	good(t, holder)
+	good(t, waiter)
+	t.Logf("all were granted within %v", time.Since(released))
+}
+
 // While the sweep is stopped, only a killed holder leaves a flag. It holds up no call without a deadline, and no
 // lock of clinit. The next user of the lock on that node removes it, and so does the start of a new sweep.
 func testStoppedSweep(t *testing.T, c *lab.Cluster) {
@@ -277,11 +328,14 @@ func testStoppedSweep(t *testing.T, c *lab.Cluster) {
 	other.MustShell(lockCommand(t, "-n --grace 1m", "restart", "true"))
 }
 
-// A node goes offline after a refusal, while the other node's job runs.
+// A node goes offline after a refusal, while the other node's job runs. It is the master of the gate, so the gate
+// loses its value. The third node must still find the flag.
 func testOfflineAfterRefusal(t *testing.T, c *lab.Cluster) {
+	c.Node(1).MustShell(lockCommand(t, "", "last", "true"))
 	group := startJob(t, c.Node(0), "", "last")
 	wantRefusal(t, c.Node(1), "-n", "last")
 	c.Node(1).MustRun(rig.Tool(t, "o2cb_ctl"), "offline", "--force")
 	rig.Await(t, c.Node(1), "the sweep ends with the service", "! pgrep -x o2cb-sweep", "ps -ef")
+	wantRefusal(t, c.Node(2), "-w 1", "last")
 	c.Node(0).MustShell("kill -TERM " + group)
 }

@@ -39,6 +39,7 @@ func TestMain(m *testing.M) {
 		"fair":        fairClient,
 		"fairloop":    fairLoop,
 		"hold":        role(hold),
+		"awaitjobs":   role(awaitJobs),
 		"jobs":        role(jobs),
 		"refusedjobs": role(refusedJobs),
 		"listen":      role(listen),
