@@ -141,11 +141,11 @@ const longHold = 200 * time.Millisecond
 
 // hold uses what is held, and releases it.
 func (u *user) hold(h *libo2dlm.Hold, resource int, level libo2dlm.Level, how history.How) error {
-	err := u.exercise(access{resource, level, how, u.record.begin()}, h)
+	a := access{resource, level, how, u.record.begin()}
 	if rand.IntN(40) == 0 {
 		time.Sleep(rand.N(longHold))
 	}
-	return errors.Join(err, h.Release())
+	return errors.Join(u.exercise(a, h), h.Release())
 }
 
 func (u *user) try(resource int, level libo2dlm.Level) error {
