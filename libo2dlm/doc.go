@@ -55,8 +55,8 @@
 // Nodes exclude each other only while they write heartbeats to a common volume. They must do so
 // before they join the domain. Two nodes can hold the same lock in cases such as these:
 //
-//   - They have no volume in common. That can also result if they unmount different volumes at
-//     the same moment.
+//   - They have no volume in common, and the other node's volume is absent or not in fstab here.
+//     Otherwise Join waits for a common one: see WAITS BEFORE A JOIN in o2cb(7).
 //   - The domain is split, because one node joined while the other was silent but not dead. Join
 //     guards against that if it can read /run/o2cb and /sys/kernel/config. For the limits, see
 //     WAITS BEFORE A MOUNT in o2cb(7).
