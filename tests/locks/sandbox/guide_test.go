@@ -102,6 +102,7 @@ func TestHeartbeatExamples(t *testing.T) {
 	asProgram := strings.NewReplacer("package libo2cb_test", "package main", "func Example()", "func main()", "/dev/sdb1", c.Disk(0))
 	rig.Install(t, c.Node(0))
 	c.Node(0).Push(buildText(t, asProgram.Replace(readFile(t, "libo2cb/example_test.go"))), "/tmp/example")
+	c.Node(0).LeavesHeartbeats("the example starts one through the library")
 	c.Node(0).MustShell("/tmp/example && o2cb_ctl status --json | jq -e .fencing.running")
 
 	advice := regexp.MustCompile("ocfs2_hb_ctl -S[^`]*").FindString(readFile(t, "docs/locks.md"))
