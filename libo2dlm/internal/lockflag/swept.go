@@ -13,12 +13,9 @@ import (
 	"github.com/o2cb-go/o2cb/libo2dlm/internal/lockfd"
 )
 
-// A sweep announces itself with a write lock on one byte of a file. The byte's offset is made of the device number
-// of the dlmfs that it sweeps, and of its own process ID. So a new sweep can start while an old one hangs in the
-// kernel. Only root can set a write lock there.
-
-// pidRange is PID_MAX_LIMIT of include/linux/threads.h.
-const pidRange = 1 << 22
+// A sweep announces itself with a read lock on one byte of a file. The byte's offset is the device number of the dlmfs
+// that it sweeps. A read lock lets a new sweep start while an old one hangs in the kernel. It also needs no file that
+// is open for writing, which would keep /run from becoming read-only.
 
 // announcements returns the path of that file. It is beside the directory of the claim files.
 func announcements(claimDir string) string { return filepath.Join(filepath.Dir(claimDir), "sweep") }
@@ -26,12 +23,12 @@ func announcements(claimDir string) string { return filepath.Join(filepath.Dir(c
 // Announce tells the programs of this node that this process sweeps the dlmfs with the device number dev, until
 // the result is closed.
 func Announce(claimDir string, dev uint64) (io.Closer, error) {
-	file, err := os.OpenFile(announcements(claimDir), os.O_RDWR|os.O_CREATE, 0o644)
+	file, err := os.OpenFile(announcements(claimDir), os.O_RDONLY|os.O_CREATE, 0o644)
 	if err != nil {
 		return nil, err
 	}
 	_ = file.Chmod(0o644) // whatever the umask is; without it only root's programs use flags
-	own := lockfd.Range(unix.F_WRLCK, lockfd.Offset(dev*pidRange), int64(os.Getpid()), 1)
+	own := lockfd.Range(unix.F_RDLCK, lockfd.Offset(dev), 0, 1)
 	if err := lockfd.SetRange(int(file.Fd()), own); err != nil {
 		file.Close()
 		return nil, os.NewSyscallError("fcntl", err)
@@ -51,5 +48,5 @@ func IsSwept(claimDir string, domain int) bool {
 		return false
 	}
 	defer dlmfs.Close(fd)
-	return lockfd.RangeLocked(fd, lockfd.Range(unix.F_RDLCK, lockfd.Offset(id.Dev*pidRange), 0, pidRange))
+	return lockfd.RangeLocked(fd, lockfd.Range(unix.F_WRLCK, lockfd.Offset(id.Dev), 0, 1))
 }
