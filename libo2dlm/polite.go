@@ -233,7 +233,7 @@ func (b *blockingRequest) awaitWaiter() bool {
 	return true
 }
 
-// hasPoliteWaiter reports whether the first waiter may give up, or there is none.
+// hasPoliteWaiter reports whether the first waiter may give up. It also reports true for an empty queue.
 func (r *resource) hasPoliteWaiter() bool {
 	r.domain.mu.Lock()
 	defer r.domain.mu.Unlock()

@@ -130,7 +130,7 @@ func (d *domain) run(ctx context.Context, listDelay time.Duration) {
 	}
 }
 
-// takeDue removes and returns the checks that are due. next fires when another one is, and is nil if there is none.
+// takeDue removes and returns the checks that are due. next fires when the next check is due, and is nil without one.
 func (d *domain) takeDue() (checks map[string]check, next <-chan time.Time) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -15,7 +15,7 @@ import (
 	"github.com/o2cb-go/o2cb/libo2dlm/internal/lockflag"
 )
 
-// A plain directory stands for dlmfs here. tests/locks has the leases and the other nodes.
+// These tests use a plain directory in place of dlmfs. tests/locks has the leases and the other nodes.
 
 func eventually(t *testing.T, what string, done func() bool) {
 	t.Helper()
