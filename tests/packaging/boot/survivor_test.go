@@ -59,33 +59,49 @@ func TestSendBuffer(t *testing.T) {
 // TestFullSendBuffer keeps a small buffer, so o2cb-fence must close the connection. User Mode Linux cannot do that.
 func TestFullSendBuffer(t *testing.T) {
 	t.Parallel()
-	c := lab.Start(t, lab.Nodes(2), lab.Disk("data", "64M"), lab.QEMU(), lab.BootLimit(patience), lab.RunLimit(patience))
-	rig.Install(t, c.Node(0))
-	rig.OnlineWithDefaults(t, c)
-	rig.Format(c)
-	rig.Together(t, c.Nodes(), "mount -t ocfs2 "+c.Disk(0)+" "+mountAt)
-	survivesFullBuffer(t, c)
+	survivesFullBuffer(t, func() *lab.Cluster {
+		c := lab.Start(t, lab.Nodes(2), lab.Disk("data", "64M"), lab.QEMU(), lab.BootLimit(patience), lab.RunLimit(patience))
+		rig.Install(t, c.Node(0))
+		rig.OnlineWithDefaults(t, c)
+		rig.Format(c)
+		rig.Together(t, c.Nodes(), "mount -t ocfs2 "+c.Disk(0)+" "+mountAt)
+		return c
+	})
 }
 
 // TestFullSendBufferUnderUnit: the service has the rights for that under systemd too.
 func TestFullSendBufferUnderUnit(t *testing.T) {
 	rig.Soak(t)
-	c, n, neighbour := installedIn(t, systemd, lab.QEMU())
-	bootUp(t, systemd, n)
-	serves(t, systemd, n, neighbour)
-	survivesFullBuffer(t, c)
+	c := survivesFullBuffer(t, func() *lab.Cluster {
+		c, n, neighbour := installedIn(t, systemd, lab.QEMU())
+		bootUp(t, systemd, n)
+		serves(t, systemd, n, neighbour)
+		return c
+	})
+	n, neighbour := c.Node(0), c.Node(1)
 	const journal = "journalctl -b --no-pager -u " + fenceUnit
 	rig.Await(t, n, "the service logs it", journal+" | grep 'closed the connection to the dead node "+neighbour.Name()+"'", journal)
 }
 
-func survivesFullBuffer(t *testing.T, c *lab.Cluster) {
-	n := c.Node(0)
-	// An emulated machine is slow, so let about twenty requests fill the socket. TCP checks the limit only for a new segment.
-	n.MustShell("sysctl net.ipv4.tcp_notsent_lowat=512 && ip link set " + c.Interface() + " gso_max_size 2048 && ip route flush cache")
-	cutUnderLoad(t, n, c.Node(1), 100, 1024)
-	wantServed(t, n)
-	events := n.MustShell("dmesg | grep -oE 'No longer connected|sendmsg returned' | uniq").Stdout
-	if events != "No longer connected\nsendmsg returned\n" {
-		t.Errorf("want the node's death, and then the end of the blocked sends:\n%s", n.MustShell("dmesg | grep o2net").Stdout)
+// survivesFullBuffer returns the cluster whose first node has survived with a full buffer.
+func survivesFullBuffer(t *testing.T, start func() *lab.Cluster) *lab.Cluster {
+	for attempt := 1; ; attempt++ {
+		c := start()
+		n := c.Node(0)
+		// An emulated machine is slow, so let about twenty requests fill the socket. TCP checks the limit only for a new segment.
+		n.MustShell("sysctl net.ipv4.tcp_notsent_lowat=512 && ip link set " + c.Interface() + " gso_max_size 2048 && ip route flush cache")
+		cutUnderLoad(t, n, c.Node(1), 100, 1024)
+		wantServed(t, n)
+		// If the limit falls within a keepalive message, the kernel closes the connection itself. No send blocks then.
+		if attempt < 3 && n.Shell("dmesg | grep 'sendpage of size .* failed'").Status == 0 {
+			t.Log("the kernel has closed the connection; trying again")
+			n.PowerOff()
+			continue
+		}
+		events := n.MustShell("dmesg | grep -oE 'No longer connected|sendmsg returned' | uniq").Stdout
+		if events != "No longer connected\nsendmsg returned\n" {
+			t.Errorf("want the node's death, and then the end of the blocked sends:\n%s", n.MustShell("dmesg | grep o2net").Stdout)
+		}
+		return c
 	}
 }
