@@ -29,10 +29,10 @@ const sweepJob = "o2cb-sweep"
 const sweepRetry = time.Second
 
 // keepSweeping keeps the sweep's process running until ctx ends.
-func keepSweeping(ctx context.Context, log logrus.FieldLogger) {
+func keepSweeping(ctx context.Context, spared omitList, log logrus.FieldLogger) {
 	var failures errorlog.Filter
 	for {
-		err := runSweepJob(ctx)
+		err := runSweepJob(ctx, spared)
 		if ctx.Err() != nil {
 			return
 		}
@@ -43,7 +43,7 @@ func keepSweeping(ctx context.Context, log logrus.FieldLogger) {
 	}
 }
 
-func runSweepJob(ctx context.Context) error {
+func runSweepJob(ctx context.Context, spared omitList) error {
 	cmd := reexec.Command(sweepJob)
 	cmd.Dir = "/"
 	cmd.SysProcAttr = &unix.SysProcAttr{Setsid: true}
@@ -54,6 +54,7 @@ func runSweepJob(ctx context.Context) error {
 	if err := cmd.Start(); err != nil {
 		return err
 	}
+	spared.setSweep(cmd.Process.Pid)
 	stop := context.AfterFunc(ctx, func() { input.Close() })
 	defer stop()
 	return cmd.Wait()
