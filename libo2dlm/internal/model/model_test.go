@@ -28,6 +28,8 @@ type setup struct {
 	lease  bool               // the lock is a lease
 	judges func(process) bool // selects the calls that must end; nil means all
 
+	watchesTries bool // a try that sleeps behind a hold of its own node is a fault
+
 	noGate, newNameSkipsGate, removalSkipsClaim, dropBesideUpgrade, refusalRemoves bool
 }
 
@@ -38,6 +40,7 @@ type world struct {
 
 const (
 	hang  = "a call has not ended, and only new calls can happen"
+	sleep = "a try sleeps until another program of its node releases the lock"
 	stall = "an unlink keeps the directory locked until another node releases the lock"
 )
 
@@ -71,6 +74,10 @@ func (c *setup) next(s state, visit func(state, event)) (fault string) {
 			if s.nodes[program.node].wanted != none {
 				return stall
 			}
+		case sleepsBlocked:
+			if c.watchesTries && tries(s.processes[i]) && w.isHeldBeside(i) {
+				return sleep
+			}
 		case idle:
 			for _, call := range c.startsOf(program) {
 				if w.begin(i, call.process) {
@@ -80,6 +87,16 @@ func (c *setup) next(s state, visit func(state, event)) (fault string) {
 		}
 	}
 	return ""
+}
+
+// isHeldBeside reports whether another program on the node of program i holds the lock.
+func (w *world) isHeldBeside(i int) bool {
+	for j, other := range w.programs {
+		if j != i && other.node == w.programs[i].node && w.processes[j].held != none {
+			return true
+		}
+	}
+	return false
 }
 
 // The programs of node 0, and those of the other nodes.
@@ -138,6 +155,18 @@ func TestRulesHold(t *testing.T) {
 		{"three nodes", setup{programs: []program{plain, second, third}, maxCalls: few}, ""},
 		{"a group and a sandbox", setup{programs: []program{plain, plain, sandbox, second}, maxCalls: few}, ""},
 		{"containers on two nodes", setup{programs: []program{plain, container, {node: 1}, {node: 1, run: 1}}, maxCalls: few}, ""},
+	})
+}
+
+// Claims in several files would shorten the kernel's lists, but a program of 0.6.0 would then be another group. A lock
+// that was passed on has no use mark, so only a common claim file keeps that program's tries from sleeping.
+func TestClaimsNeedOneFile(t *testing.T) {
+	onWaitThread := func(p process) bool { return p.nonblocking && p.claim == shared }
+	omits := func(p process) bool { return onWaitThread(p) || conversions(p) || removals(p) }
+	apart := program{run: 1, released: true}
+	run(t, []testCase{
+		{"one file", setup{programs: []program{plain, releasedPlain, second}, watchesTries: true, omits: omits}, ""},
+		{"two files", setup{programs: []program{plain, apart, second}, watchesTries: true, omits: omits}, sleep},
 	})
 }
 
