@@ -10,9 +10,10 @@ import (
 	"os"
 	"path/filepath"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
+
+	"github.com/o2cb-go/o2cb/internal/fixture"
 )
 
 // BenchmarkIdle measures a daemon whose groups each have an HTTP check. It needs no guest, and so it has no cluster and
@@ -36,11 +37,11 @@ func BenchmarkIdle(b *testing.B) {
 			go func() { ended <- Run(ctx, config) }()
 			time.Sleep(15 * time.Second) // the start is not measured
 			checks.Store(0)
-			before := processorTime()
+			before := fixture.ProcessorTime()
 			for b.Loop() {
 				time.Sleep(40 * time.Second)
 			}
-			b.ReportMetric(100*(processorTime()-before).Seconds()/b.Elapsed().Seconds(), "%cpu")
+			b.ReportMetric(100*(fixture.ProcessorTime()-before).Seconds()/b.Elapsed().Seconds(), "%cpu")
 			b.ReportMetric(float64(checks.Load())/b.Elapsed().Seconds(), "checks/s")
 			stop()
 			if err := <-ended; err != nil || checks.Load() < int64(groups) {
@@ -48,14 +49,4 @@ func BenchmarkIdle(b *testing.B) {
 			}
 		})
 	}
-}
-
-// processorTime includes the children that have ended.
-func processorTime() (sum time.Duration) {
-	for _, who := range []int{syscall.RUSAGE_SELF, syscall.RUSAGE_CHILDREN} {
-		var usage syscall.Rusage
-		_ = syscall.Getrusage(who, &usage) // it fails only for wrong arguments
-		sum += time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
-	}
-	return sum
 }

@@ -16,11 +16,11 @@ import (
 // fixture is a package below a temporary root, with all that it prints.
 type fixture struct {
 	*Package
-	t      *testing.T
+	t      testing.TB
 	output strings.Builder
 }
 
-func newFixture(t *testing.T, name string) *fixture {
+func newFixture(t testing.TB, name string) *fixture {
 	f := &fixture{t: t}
 	f.Package = &Package{name: name, root: t.TempDir(), out: &f.output, log: func(m string) { f.output.WriteString(m + "\n") }}
 	f.must(os.Chmod(f.root, 0o755)) // whatever the umask
