@@ -27,6 +27,16 @@ func BenchmarkGrowthCheck(b *testing.B) {
 	}
 }
 
+// TestCheckGrowth: ten times the directories cost about ten times the work, also beside another package. Allocations
+// stand for the work, because each lookup of a path makes some.
+func TestCheckGrowth(t *testing.T) {
+	usual := testing.AllocsPerRun(1, largeCheck(t, packageSize{packages: 2, directories: 20, clients: 4}))
+	large := testing.AllocsPerRun(1, largeCheck(t, packageSize{packages: 2, directories: 200, clients: 4}))
+	if large > 12*usual {
+		t.Errorf("the check makes %.0f allocations for 20 directories, and %.0f for 200", usual, large)
+	}
+}
+
 // packageSize says how many packages a node has, how many directories each exports, and to how many clients.
 type packageSize struct{ packages, directories, clients int }
 

@@ -111,8 +111,10 @@ type SyntaxError struct {
 // Directories returns each exported directory once.
 func (s *Settings) Directories() []string {
 	var all []string
+	seen := map[string]bool{}
 	for _, e := range s.Exports {
-		if !slices.Contains(all, e.Directory) {
+		if !seen[e.Directory] {
+			seen[e.Directory] = true
 			all = append(all, e.Directory)
 		}
 	}
