@@ -195,3 +195,14 @@ func Loops(root string) ([]Loop, error) {
 	}
 	return found, nil
 }
+
+// HasMountedVolume reports whether the device with a kernel's name holds an OCFS2 volume that is mounted in any namespace.
+//
+// The kernel has a folder in sysfs for each mounted volume. Since Linux 4.17, an unmount removes that folder before it
+// runs ocfs2_hb_ctl to stop the heartbeat, so that program already sees the volume as unmounted. Earlier kernels remove
+// it afterwards. See ocfs2_dismount_volume in fs/ocfs2/super.c.
+func HasMountedVolume(root, device string) bool {
+	name := strings.ReplaceAll(device, "/", "!") // sysfs spells cciss/c0d0 as cciss!c0d0.
+	_, err := os.Stat(filepath.Join(root, "sys/fs/ocfs2", name))
+	return err == nil
+}

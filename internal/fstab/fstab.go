@@ -55,34 +55,38 @@ type Line struct {
 // Parse returns the lines of a text, except for comments and incomplete lines. Like systemd, it accepts any text
 // after the options. mount(8) skips a line that has no numbers there.
 func Parse(text string) []Line {
-	lines, _ := parse(text)
-	return lines
+	return parse(text, func([]string) bool { return true })
 }
 
 // Checked returns the lines whose last field asks the boot to run fsck.
 func Checked(text string) []Line {
-	_, checked := parse(text)
-	return checked
+	return parse(text, func(rest []string) bool { return len(rest) > 1 && strings.ContainsAny(rest[1], "123456789") })
 }
 
-// parse returns the results of Parse and of Checked.
-func parse(text string) (lines, checked []Line) {
+// Strict returns the lines that mount(8) accepts too.
+func Strict(text string) []Line {
+	return parse(text, func(rest []string) bool {
+		isText := func(field string) bool { return strings.Trim(field, "0123456789") != "" }
+		return !slices.ContainsFunc(rest[:min(len(rest), 2)], isText)
+	})
+}
+
+// parse returns the lines for which wanted is true. It gets the fields after the options.
+func parse(text string, wanted func(rest []string) bool) (lines []Line) {
 	for text := range strings.Lines(strings.TrimPrefix(text, "\ufeff")) {
 		fields := strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(" \t\r\n", r) })
 		if len(fields) < 3 || strings.HasPrefix(fields[0], "#") {
 			continue
 		}
-		// Supply the default for a line without options. So a line with the sixth field, the pass of fsck, now has
-		// seven.
-		fields = append(fields, "defaults")
-		unescape := procfs.Unescape // fstab has the escapes of the mount table
-		lines = append(lines, Line{unescape(fields[0]),
-			filepath.Clean(unescape(fields[1])), unescape(fields[2]), unescape(fields[3])})
-		if len(fields) > 6 && strings.ContainsAny(fields[5], "123456789") {
-			checked = append(checked, lines[len(lines)-1])
+		if len(fields) == 3 {
+			fields = append(fields, "defaults")
+		}
+		if wanted(fields[4:]) {
+			unescape := procfs.Unescape // fstab has the escapes of the mount table
+			lines = append(lines, Line{unescape(fields[0]), filepath.Clean(unescape(fields[1])), unescape(fields[2]), unescape(fields[3])})
 		}
 	}
-	return lines, checked
+	return lines
 }
 
 var escape = strings.NewReplacer(" ", `\040`, "\t", `\011`, "\n", `\012`, "\r", `\015`, `\`, `\134`, "#", `\043`)

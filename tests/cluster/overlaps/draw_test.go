@@ -114,7 +114,7 @@ func (d draw) startsPrivate() bool {
 // mayKeepOnlyPrivate reports whether the draw itself stops the shared heartbeats, but not the private one. The nodes then
 // cannot see each other, and no lock excludes them. offline --force does not count.
 func (d draw) mayKeepOnlyPrivate() bool {
-	if d.begins("global") || !d.beginsWith(private) && !d.startsPrivate() && !d.has("start-ocfs2") {
+	if d.begins("global") || !d.beginsWith(private) && !d.startsPrivate() && !d.has("start-ocfs2") && !d.has("mount-all") {
 		return false
 	}
 	stops := func(volume string) bool {
@@ -123,7 +123,7 @@ func (d draw) mayKeepOnlyPrivate() bool {
 		}
 		return d.count("umount", volume) > 0 || d.has("stop-ocfs2")
 	}
-	if !d.beginsWith(sharedA) && !d.beginsWith(sharedB) { // start-ocfs2 mounts all three
+	if !d.beginsWith(sharedA) && !d.beginsWith(sharedB) { // start-ocfs2 and mount-all mount all three
 		return stops(sharedA) && stops(sharedB)
 	}
 	return (!d.beginsWith(sharedA) || stops(sharedA)) && (!d.beginsWith(sharedB) || stops(sharedB))
@@ -133,13 +133,14 @@ func (d draw) mayKeepOnlyPrivate() bool {
 // That is no overlap: locks need a common volume.
 func (d draw) mayStartOnlyPrivate() bool {
 	mayLackShared := !d.beginsWith(sharedA) && !d.beginsWith(sharedB) || d.has("force") && d.has("online")
-	return mayLackShared && (d.startsPrivate() || d.beginsWith(private) && !d.has("force") || d.isInterrupted("start-ocfs2"))
+	mayStopHalfway := d.isInterrupted("start-ocfs2") || d.isInterrupted("mount-all")
+	return mayLackShared && (d.startsPrivate() || d.beginsWith(private) && !d.has("force") || mayStopHalfway)
 }
 
 // excusesForce reports whether a step of offline --force may fail.
 func (d draw) excusesForce(force step) bool {
 	return force.interrupt > 0 || slices.ContainsFunc(d.steps, func(s step) bool {
-		return s.at >= force.at && slices.Contains([]string{"online", "mount", "start-ocfs2"}, s.verb)
+		return s.at >= force.at && slices.Contains([]string{"online", "mount", "mount-all", "start-ocfs2"}, s.verb)
 	})
 }
 
@@ -152,7 +153,7 @@ var states = []string{
 
 var verbs = []string{
 	"mount", "mount", "umount", "umount", "start-heartbeat", "stop-heartbeat", "hb-ctl", "online", "force", "force",
-	"start-ocfs2", "stop-ocfs2", "start-clinit", "stop-clinit",
+	"mount-all", "mount-all", "start-ocfs2", "stop-ocfs2", "start-clinit", "stop-clinit",
 }
 
 // drawAtRandom draws two or three commands. Most draws also have the program that retries its Join, because only it can

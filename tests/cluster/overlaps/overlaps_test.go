@@ -53,6 +53,7 @@ func TestFixed(t *testing.T) {
 		{"stop-during-mount", " | 0 mount:a | 5 stop-heartbeat:a"},
 		{"hb-ctl-during-mount", " | 0 mount:a | 5 hb-ctl:a"},
 		{"force-during-mount", " | 0 mount:a | 5 force"},
+		{"force-during-mount-all", " | 0 mount-all | 5 force | 3 join"},
 		{"join-during-force", "mounted:p mounted:a | 0 force | 11 join"},
 		{"join-during-global-force", "global mounted:a | 0 force | 2 join"},
 		{"force-during-blocked-join", "mounted:a | 0 pause:17 | 0.5 join | 2 force"},

@@ -22,6 +22,7 @@ import (
 // commands are the steps that end by themselves. /disk/VOLUME is a link to the volume's disk, and UUID is its UUID.
 var commands = map[string]string{
 	"mount":           "mount /VOLUME",
+	"mount-all":       "mount -a",
 	"umount":          "umount /VOLUME",
 	"start-heartbeat": "o2cb_ctl heartbeat start /disk/VOLUME",
 	"stop-heartbeat":  "o2cb_ctl heartbeat stop /disk/VOLUME",

@@ -22,8 +22,8 @@ import (
 // This file keeps a mount by UUID or label away from a copy of the volume; see package copies.
 
 // checkNoCopy fails if a UUID or a label has selected the device of v, and may have selected another disk on
-// another node. folder has no symbolic links.
-func checkNoCopy(ctx context.Context, device, folder string, v *volume.Volume) error {
+// another node. folder has no symbolic links, and typed is the command line of mount(8).
+func checkNoCopy(ctx context.Context, device, folder string, typed []string, v *volume.Volume) error {
 	name := kernelName(device)
 	if v.Stack != stack.Label || v.Owner != "" || name == "" || copies.IsComponent(blockdev.ByName("/", name)) {
 		return nil // the volume does not use our cluster, or the mount fails with a better message
@@ -32,7 +32,7 @@ func checkNoCopy(ctx context.Context, device, folder string, v *volume.Volume) e
 	isDevice := func(path string) bool { return kernelName(path) == name }
 	mayHang, _ := procfs.New("/").Here("ocfs2", "autofs") // the other lines may lie on a volume that hangs
 	isFolder := func(path string) bool { return fstab.Resolve("/", path, mayHang) == folder }
-	source, found := taggedSource(typedArguments(device), fstab.Parse(text), isDevice, isFolder)
+	source, found := taggedSource(typed, fstab.Parse(text), isDevice, isFolder)
 	if !found {
 		return nil
 	}
@@ -75,7 +75,7 @@ func typedArguments(device string) []string {
 		return []string{device}
 	}
 	text, _ := os.ReadFile(parent + "/cmdline") // without it, fstab decides
-	return strings.Split(string(text), "\x00")
+	return strings.Split(strings.TrimSuffix(string(text), "\x00"), "\x00")
 }
 
 // taggedSource returns the UUID or the label from which the mount has got its device, as the source of a line. found is
