@@ -7,6 +7,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
+	"syscall"
 	"testing"
 
 	"golang.org/x/sys/unix"
@@ -63,5 +65,25 @@ func TestMakeDirectories(t *testing.T) {
 	}
 	if MakeDirectories(os.DevNull) == nil {
 		t.Error("a device counts as a directory")
+	}
+}
+
+func TestRead(t *testing.T) {
+	dir := t.TempDir()
+	path := filepath.Join(dir, "file")
+	if _, err := Read(path); !errors.Is(err, fs.ErrNotExist) || !strings.Contains(err.Error(), path) {
+		t.Errorf("a missing file: %v", err)
+	}
+	if _, err := Read(dir); !errors.Is(err, syscall.EISDIR) {
+		t.Errorf("a directory: %v", err)
+	}
+	for _, size := range []int{0, 1, 4094, 10_000} {
+		want := strings.Repeat("x", size)
+		if err := os.WriteFile(path, []byte(" "+want+"\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if got, err := Read(path); got != want || err != nil {
+			t.Errorf("%d bytes: got %d, %v", size, len(got), err)
+		}
 	}
 }

@@ -99,29 +99,32 @@ func (m *machine) hostDevice(d *blockDevice) *blockDevice {
 
 // describe reads the attributes of one device. It returns false for a device without a number.
 func describe(at blockdev.Device) (*blockDevice, bool) {
-	number, ok := parseNumber(at.Number())
+	d, ok := describeNames(at)
 	if !ok {
 		return nil, false
 	}
-	d := &blockDevice{
-		name:      at.Name(),
-		number:    number,
-		sectors:   at.Uint("size"),
-		node:      devName(at.Attribute("uevent")),
-		dmName:    at.MapperName(),
-		suspended: at.Attribute("dm/suspended") == "1",
-		readOnly:  at.ReadOnly(),
-		start:     at.Uint("start") * blockdev.Sector,
-		backing:   at.Attribute("loop/backing_file"),
-		offset:    at.Uint("loop/offset"),
-		holders:   blockdev.Names(at.Holders()),
-		slaves:    blockdev.Names(at.Slaves()),
-	}
+	d.sectors = at.Uint("size")
+	d.suspended = at.Attribute("dm/suspended") == "1"
+	d.readOnly = at.ReadOnly()
+	d.start = at.Uint("start") * blockdev.Sector
+	d.backing = at.Attribute("loop/backing_file")
+	d.offset = at.Uint("loop/offset")
+	d.holders = blockdev.Names(at.Holders())
+	d.slaves = blockdev.Names(at.Slaves())
 	d.cached = d.backing != "" && at.Attribute("loop/dio") == "0"
 	if at.IsPartition() {
 		d.parent, _ = at.DiskName()
 	}
 	return d, true
+}
+
+// describeNames is like describe, but reads only what is needed to find the device in /dev.
+func describeNames(at blockdev.Device) (*blockDevice, bool) {
+	number, ok := parseNumber(at.Number())
+	if !ok {
+		return nil, false
+	}
+	return &blockDevice{name: at.Name(), number: number, node: devName(at.Attribute("uevent")), dmName: at.MapperName()}, true
 }
 
 // devName finds DEVNAME=… in a uevent file: the path below /dev.
@@ -153,7 +156,7 @@ func node(root, name string, stat func(path string) (rdev uint64, err error)) (s
 	if name == "" || name == ".." { // any other name is an entry of sysfs, even with a slash
 		return "", fmt.Errorf("the name %q: %w", name, unix.EINVAL)
 	}
-	d, ok := describe(blockdev.ByName(root, name))
+	d, ok := describeNames(blockdev.ByName(root, name))
 	if !ok {
 		return "", unix.ENOENT
 	}
