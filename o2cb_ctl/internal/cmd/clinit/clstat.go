@@ -9,7 +9,6 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -129,7 +128,7 @@ func (s *statCall) printTable(out io.Writer, r statReport) error {
 	for _, reason := range r.Reasons {
 		fmt.Fprintln(out, " ", reason)
 	}
-	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	w := cli.NewTabWriter(out)
 	fmt.Fprintln(w, "GROUP\tLEVEL\tHERE\tSTATE")
 	for _, g := range r.Groups {
 		level := cli.Dash(g.Level)

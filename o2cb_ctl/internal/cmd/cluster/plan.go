@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
@@ -133,7 +132,7 @@ func printDiffering(w io.Writer, r *libo2cb.PeerReport) error {
 }
 
 func printSteps(w io.Writer, p *libo2cb.Preview) error {
-	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	table := cli.NewTabWriter(w)
 	if !p.Loaded {
 		fmt.Fprintln(table, "  live\tload the cluster stack")
 	}

@@ -16,7 +16,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
@@ -302,7 +301,7 @@ func printHeartbeats(env *front.Env, asJSON bool) error {
 		_, err = fmt.Fprintln(env.Std.Out, "no region runs")
 		return err
 	}
-	w := tabwriter.NewWriter(env.Std.Out, 0, 8, 2, ' ', 0)
+	w := cli.NewTabWriter(env.Std.Out)
 	fmt.Fprintln(w, "REGION\tDEVICE\tUSERS")
 	for _, r := range regions {
 		users := strconv.Itoa(r.References)

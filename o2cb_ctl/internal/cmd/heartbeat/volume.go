@@ -5,7 +5,6 @@ package heartbeat
 import (
 	"fmt"
 	"io"
-	"text/tabwriter"
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
@@ -101,7 +100,7 @@ func describeAll(volumes []*volume.Volume) []VolumeReport {
 }
 
 func printVolumes(out io.Writer, volumes []*volume.Volume) error {
-	w := tabwriter.NewWriter(out, 0, 8, 2, ' ', 0)
+	w := cli.NewTabWriter(out)
 	fmt.Fprintln(w, "DEVICE\tUUID\tLABEL\tSTACK\tCLUSTER\tHEARTBEAT\tAREA\tSLOTS")
 	for _, v := range volumes {
 		fmt.Fprintf(w, "%s\t%s\t%q\t%s\t%s\t%s\t%d + %d × %d B\t%d\n",

@@ -15,7 +15,6 @@ import (
 	"fmt"
 	"io"
 	"strings"
-	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
@@ -126,7 +125,7 @@ func printStatus(out io.Writer, c verdict.Cluster, details bool) error {
 			}
 		}
 	}
-	w := tabwriter.NewWriter(out, 0, 8, 2, ' ', 0)
+	w := cli.NewTabWriter(out)
 	printNodeTable(w, c.Nodes)
 	printFailovers(w, c.Nodes)
 	printGroupTable(w, c.Groups)

@@ -9,7 +9,6 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"text/tabwriter"
 
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/fence"
@@ -21,7 +20,7 @@ import (
 
 // printDetails prints the part of status --details that shows the state of the kernel.
 func printDetails(out io.Writer, st libo2cb.Status) error {
-	w := tabwriter.NewWriter(out, 0, 8, 2, ' ', 0)
+	w := cli.NewTabWriter(out)
 	printStack(w, st)
 	if c := st.Cluster; c != nil {
 		printCluster(w, c, st.Online)

@@ -13,7 +13,6 @@ import (
 	"os"
 	"strconv"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -121,7 +120,7 @@ func explainLog(out io.Writer, name, text string, gaps []string, asJSON bool) er
 // printWhy prints the summary, the evidence and the fix.
 func printWhy(out io.Writer, r inquiry.WhyReport) error {
 	cli.Printf(out, "%s\n", r.Summary)
-	w := tabwriter.NewWriter(out, 0, 8, 2, ' ', 0)
+	w := cli.NewTabWriter(out)
 	for _, e := range r.Evidence {
 		from := ""
 		if e.From != "" {
@@ -215,7 +214,7 @@ func printHistory(out io.Writer, r inquiry.HistoryReport) error {
 	if len(r.Events) == 0 {
 		fmt.Fprintf(out, "nothing since %s\n", r.Since.Format(time.DateTime))
 	}
-	w := tabwriter.NewWriter(out, 0, 8, 2, ' ', 0)
+	w := cli.NewTabWriter(out)
 	for _, e := range r.Events {
 		times := ""
 		if e.Times > 1 {

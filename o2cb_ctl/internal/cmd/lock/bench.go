@@ -14,7 +14,6 @@ import (
 	"slices"
 	"strconv"
 	"syscall"
-	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -133,7 +132,7 @@ func (s *samples) result(name, what string) benchResult {
 
 // printBench prints a row for each operation.
 func printBench(out io.Writer, report BenchReport) error {
-	w := tabwriter.NewWriter(out, 0, 8, 2, ' ', 0)
+	w := cli.NewTabWriter(out)
 	fmt.Fprintln(w, "OPERATION\tMEDIAN\tMEAN\t99 %\tA SECOND")
 	for _, r := range report.Results {
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n",

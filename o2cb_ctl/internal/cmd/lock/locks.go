@@ -10,7 +10,6 @@ import (
 	"io"
 	"os"
 	"slices"
-	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -128,7 +127,7 @@ func findFaults(ctx context.Context, system libo2cb.Options, domain string) []lo
 
 // printLocks prints a row for each lock.
 func printLocks(out io.Writer, report Report) error {
-	w := tabwriter.NewWriter(out, 0, 8, 2, ' ', 0)
+	w := cli.NewTabWriter(out)
 	if len(report.Domains) > 0 {
 		fmt.Fprintln(w, "DOMAIN\tRESOURCE\tLEVEL\tHOLDERS\tWAITERS")
 	}

@@ -14,7 +14,6 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/o2cb-go/o2cb/internal/shellword"
@@ -56,7 +55,7 @@ func reportFiles(node string) []reportFile {
 // ListFiles prints which files a support report has of the nodes.
 func ListFiles(out io.Writer, nodes []string) error {
 	cli.Printf(out, "From %s:\n", strings.Join(nodes, ", "))
-	w := tabwriter.NewWriter(out, 0, 8, 2, ' ', 0)
+	w := cli.NewTabWriter(out)
 	for _, p := range reportFiles("") {
 		fmt.Fprintf(w, "  %s\t%s\n", p.name, p.description)
 	}
