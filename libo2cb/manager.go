@@ -18,6 +18,7 @@ import (
 	"github.com/o2cb-go/o2cb/internal/silent"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
+	"github.com/o2cb-go/o2cb/libo2cb/configfs"
 	"github.com/o2cb-go/o2cb/libo2cb/heartbeat"
 	"github.com/o2cb-go/o2cb/libo2cb/operation"
 	"github.com/o2cb-go/o2cb/libo2cb/plan"
@@ -76,6 +77,8 @@ type Options struct {
 	// SkipLocks makes [Manager.Status] leave out the lock domains, and the kernel faults that concern them.
 	// It is then faster on a node with many open files, and waits for no domain.
 	SkipLocks bool
+	// NodeCache, if not nil, makes repeated calls faster in a large cluster. Several Managers can share it.
+	NodeCache *configfs.NodeCache
 	// Logger receives a debug message for each change, and a warning when a heartbeat waits for
 	// another node. If it is nil, nothing is logged.
 	Logger logrus.FieldLogger
@@ -150,6 +153,7 @@ func New(o Options) *Manager {
 		TrustDisks: o.TrustDisks,
 		Wait:       cmp.Or(o.Wait, LockWait),
 		Log:        m.log,
+		NodeCache:  o.NodeCache,
 	}
 	return m
 }

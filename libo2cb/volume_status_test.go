@@ -129,7 +129,7 @@ func TestMountHelperOfAnotherUser(t *testing.T) {
 	if err := os.Chown(filepath.Join(m.root, "proc/70"), os.Geteuid()+1, -1); err != nil {
 		t.Skip("only root can give a file away")
 	}
-	if m.isMounting("/data") {
+	if isMounting(m.mountCommands(), "/data") {
 		t.Error("a user's process counts as a mount in progress")
 	}
 }

@@ -31,6 +31,9 @@ func (f *FS) Clusters() ([]string, error) {
 // error is ENOENT if there is no such cluster. If something is removed during the call, Cluster
 // starts again, so it never returns a partial entry.
 func (f *FS) Cluster(name string) (*cluster.Cluster, error) {
+	if f.cache != nil {
+		return f.read(name, f.cache.readNodes)
+	}
 	return f.read(name, readNodes)
 }
 

@@ -43,6 +43,7 @@ import (
 type FS struct {
 	mountPoint string
 	openat     openFunc
+	cache      *NodeCache // may be nil
 }
 
 // New returns the configfs mounted on mountPoint, usually /sys/kernel/config. It does not access

@@ -207,22 +207,52 @@ func (f *FS) RemoveRegion(clusterName, name string) error {
 
 // RegionPID returns the PID of a region's kernel thread, or 0 if the region is not started.
 func (f *FS) RegionPID(clusterName, name string) (int, error) {
+	pids, err := f.RegionPIDs(clusterName, []string{name})
+	return pids[name], err
+}
+
+// RegionPIDs is like [FS.RegionPID] for several regions, and returns the PIDs by name. On some kernels it has to
+// search all processes, and then does so only once.
+func (f *FS) RegionPIDs(clusterName string, names []string) (map[string]int, error) {
+	return f.regionPIDs(host, clusterName, names)
+}
+
+// regionPIDs implements RegionPIDs for the kernel below root.
+func (f *FS) regionPIDs(root, clusterName string, names []string) (map[string]int, error) {
+	pids := map[string]int{}
+	if len(names) == 0 {
+		return pids, nil
+	}
 	group, err := f.clusterSubdir(clusterName, "heartbeat")
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
 	defer group.close()
-	if err := checkName("open", group.path, name, maxComponent); err != nil {
-		return 0, err
+	mustSearch := pidAttributeUnsafe(root)
+	for _, name := range names {
+		if err := checkName("open", group.path, name, maxComponent); err != nil {
+			return nil, err
+		}
+		d, err := group.sub(name)
+		if err != nil {
+			return nil, because(err, unix.ENOENT, "no such heartbeat region runs", "")
+		}
+		if !mustSearch {
+			pids[name], err = readPID(d)
+		}
+		d.close()
+		if err != nil {
+			return nil, err
+		}
 	}
-	d, err := group.sub(name)
-	if err != nil {
-		return 0, because(err, unix.ENOENT, "no such heartbeat region runs", "")
+	if mustSearch {
+		return findThreads(root, names)
 	}
-	defer d.close()
-	if pidAttributeUnsafe(host) {
-		return findThread(host, name)
-	}
+	return pids, nil
+}
+
+// readPID reads the attribute pid of the region in d. It returns 0 if that is empty.
+func readPID(d *dir) (int, error) {
 	pid, err := d.read("pid")
 	if err != nil || pid == "" {
 		return 0, err

@@ -180,8 +180,8 @@ func TestFindThread(t *testing.T) {
 		put(t, filepath.Join(dir, "stat"), "1 (x) S "+thread.parent+" 0 0 0 -1 0 0 0 0 0 0 0 0 0 0 0 1 0 77\n")
 	}
 	for region, want := range map[string]int{"1F548B5454764008ABB6D1F903252F86": 46, "2A548B5454764008ABB6D1F903252F86": 47, "C": 0} {
-		if got, err := findThread(root, region); got != want || err != nil {
-			t.Errorf("%s: %d, %v, want %d", region, got, err, want)
+		if got, err := findThreads(root, []string{region}); got[region] != want || err != nil {
+			t.Errorf("%s: %v, %v, want %d", region, got, err, want)
 		}
 	}
 }
@@ -198,5 +198,34 @@ func TestRemoveHalfStartedRegion(t *testing.T) {
 	}
 	if err := fs.RemoveRegion("web", "R"); !errors.Is(err, ErrHalfStarted) {
 		t.Errorf("RemoveRegion() = %v, want ErrHalfStarted", err)
+	}
+}
+
+// TestRegionPIDsSearchOnce: the search for threads reads the name of each process once, however many regions run.
+func TestRegionPIDsSearchOnce(t *testing.T) {
+	fs, _ := fixture(t, web)
+	const started, unstarted = "1F548B5454764008ABB6D1F903252F86", "52AA69F32F394C6EB28419F786C5BF0C"
+	root := t.TempDir()
+	putVersion(t, root, "7.2.0")
+	put(t, filepath.Join(root, "proc/46/comm"), "o2hb-"+started+"\n")
+	put(t, filepath.Join(root, "proc/46/stat"), "1 (x) S 2 0 0 0 -1 0 0 0 0 0 0 0 0 0 0 0 1 0 77\n")
+	put(t, filepath.Join(root, "proc/99/comm"), "sh\n")
+
+	events, err := unix.InotifyInit1(unix.IN_NONBLOCK | unix.IN_CLOEXEC)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer unix.Close(events)
+	// The kernel merges equal events that follow each other, so watch two kinds.
+	if _, err := unix.InotifyAddWatch(events, filepath.Join(root, "proc/99/comm"), unix.IN_OPEN|unix.IN_CLOSE); err != nil {
+		t.Fatal(err)
+	}
+	pids, err := fs.regionPIDs(root, "web", []string{started, unstarted})
+	if err != nil || pids[started] != 46 || pids[unstarted] != 0 {
+		t.Errorf("got %v, %v", pids, err)
+	}
+	n, err := unix.Read(events, make([]byte, 4096))
+	if reads := n / unix.SizeofInotifyEvent / 2; err != nil || reads != 1 {
+		t.Errorf("the name of a process was read %d times: %v", reads, err)
 	}
 }

@@ -80,18 +80,25 @@ func isThreadName(name, region string) bool {
 // init/main.c).
 const kthreadd = 2
 
-// findThread returns the PID of a region's thread, or 0 if there is none. It checks the parent too,
-// because any process can take that name.
-func findThread(root, region string) (int, error) {
+// findThreads returns the PIDs of the regions' threads, by region. It omits a region that has none. It checks the
+// parent too, because any process can take such a name.
+func findThreads(root string, regions []string) (map[string]int, error) {
 	proc := procfs.New(root)
 	pids, err := proc.Pids()
+	found := map[string]int{}
 	for _, pid := range slices.Backward(pids) { // each mount looks for a thread that has just started
-		if !isThreadName(procfs.Command(proc.Process(pid)), region) {
-			continue
+		name := procfs.Command(proc.Process(pid))
+		for _, region := range regions {
+			if found[region] != 0 || !isThreadName(name, region) {
+				continue
+			}
+			if s, err := procfs.ReadStat(proc.Process(pid)); err == nil && s.Parent == kthreadd {
+				found[region] = pid
+			}
 		}
-		if s, err := procfs.ReadStat(proc.Process(pid)); err == nil && s.Parent == kthreadd {
-			return pid, nil
+		if len(found) == len(regions) {
+			return found, nil
 		}
 	}
-	return 0, err
+	return found, err
 }

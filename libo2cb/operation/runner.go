@@ -52,7 +52,7 @@ type Starter interface {
 	) ([]heartbeat.Result, error)
 }
 
-// Runner changes the kernel's cluster of one system. All fields except Starter and Progress are
+// Runner changes the kernel's cluster of one system. All fields except Starter, Progress and NodeCache are
 // required.
 type Runner struct {
 	Root   string // the root of the system, usually "/"
@@ -72,6 +72,8 @@ type Runner struct {
 	// Wait is how long to wait for changes by other processes.
 	Wait time.Duration
 	Log  logrus.FieldLogger
+	// NodeCache is used for each reading of the kernel's cluster.
+	NodeCache *configfs.NodeCache
 }
 
 func (r *Runner) path(rel string) string { return filepath.Join(r.Root, rel) }
@@ -82,7 +84,7 @@ func (r *Runner) Kernel() (*configfs.FS, error) {
 	if err != nil {
 		return nil, err
 	}
-	return configfs.New(mountPoint), nil
+	return configfs.New(mountPoint).WithCache(r.NodeCache), nil
 }
 
 // Running returns the kernel's configfs and its cluster. Both are nil if configfs is not mounted.
