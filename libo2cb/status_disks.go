@@ -28,12 +28,24 @@ const regionReadTimeout = 7 * time.Second
 // [beat.ServeBlocks]. All disks are read in parallel, for at most 7 seconds. Values that cannot be
 // read stay unknown.
 func ReadBeating(ctx context.Context, c *ClusterStatus, reader func(device, region string) (*exec.Cmd, error)) {
+	ReadBeatingFrom(ctx, c, func(device, region string) (*beat.BlockReader, error) {
+		cmd, err := reader(device, region)
+		if err != nil {
+			return nil, err
+		}
+		return beat.StartBlockReader(cmd)
+	})
+}
+
+// ReadBeatingFrom is like [ReadBeating], for a caller that has its own processes to read the disks. It calls open
+// once for each running region, and closes the result.
+func ReadBeatingFrom(ctx context.Context, c *ClusterStatus, open func(device, region string) (*beat.BlockReader, error)) {
 	ctx, stop := context.WithTimeout(ctx, regionReadTimeout)
 	defer stop()
 	var wait sync.WaitGroup
 	for i := range c.Regions {
 		if r := &c.Regions[i]; r.Device != "" {
-			wait.Go(func() { readRegion(ctx, c, r, reader) })
+			wait.Go(func() { readRegion(ctx, c, r, open) })
 		}
 	}
 	wait.Wait()
@@ -42,18 +54,19 @@ func ReadBeating(ctx context.Context, c *ClusterStatus, reader func(device, regi
 
 // readRegion reads one region. If the kernel has already listed the live nodes, a single read is enough. That read
 // is still needed, because the kernel does not list nodes outside its cluster.
-func readRegion(ctx context.Context, c *ClusterStatus, r *RegionStatus, reader func(device, region string) (*exec.Cmd, error)) {
+func readRegion(ctx context.Context, c *ClusterStatus, r *RegionStatus, open func(device, region string) (*beat.BlockReader, error)) {
 	began := time.Now()
-	cmd, err := reader(r.Device, r.Name)
+	reader, err := open(r.Device, r.Name)
 	if err != nil {
 		return
 	}
+	defer reader.Close()
 	// Find the nodes that write heartbeats. If the kernel has not listed them, watch the blocks for changes.
 	var seen beat.Seen
 	if r.Beating != nil {
-		seen, err = recentHeartbeats(ctx, cmd)
+		seen, err = recentHeartbeats(ctx, reader)
 	} else {
-		seen, err = beat.Look(ctx, cmd)
+		seen, err = reader.Look(ctx)
 		// Detecting a dead node takes most of the timeout, so a loaded machine can exceed it with a working disk.
 		cutShort := errors.Is(err, context.DeadlineExceeded) && time.Since(seen.At) < regionReadTimeout/2
 		if err == nil || cutShort && len(seen.Beating) > 0 { // an empty list would deny this node's own heartbeat
@@ -105,12 +118,7 @@ func addOtherSectors(c *ClusterStatus, r *RegionStatus, others []beat.Intruder) 
 }
 
 // recentHeartbeats reads a region once, and returns the nodes whose last heartbeat is recent.
-func recentHeartbeats(ctx context.Context, cmd *exec.Cmd) (beat.Seen, error) {
-	reader, err := beat.StartBlockReader(cmd)
-	if err != nil {
-		return beat.Seen{}, err
-	}
-	defer reader.Close()
+func recentHeartbeats(ctx context.Context, reader *beat.BlockReader) (beat.Seen, error) {
 	reading, err := reader.ReadAllSizes(ctx)
 	seen := beat.Seen{OtherSectors: reading.OtherSectors}
 	for _, s := range reading.Slots {

@@ -51,8 +51,11 @@ func Look(ctx context.Context, child *exec.Cmd) (Seen, error) {
 		return Seen{}, err
 	}
 	defer reader.Close()
-	return watchBlocks(ctx, reader.Read)
+	return reader.Look(ctx)
 }
+
+// Look is like the function [Look], and leaves the reader open.
+func (r *BlockReader) Look(ctx context.Context) (Seen, error) { return watchBlocks(ctx, r.Read) }
 
 // Fresh reports whether a node seems to be alive: its last heartbeat, by its own clock, is more
 // recent than its dead time.

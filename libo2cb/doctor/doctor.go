@@ -85,8 +85,10 @@ type Options struct {
 	// they are not queried.
 	Peers libo2cb.PeerOptions
 	// Reader creates the process that reads a heartbeat region, as in [libo2cb.ReadBeating]. If it
-	// is nil, the disks are not read.
+	// and ReadBeating are nil, the disks are not read.
 	Reader func(device, region string) (*exec.Cmd, error)
+	// ReadBeating, if not nil, is called in place of [libo2cb.ReadBeating], and Reader is not used.
+	ReadBeating func(ctx context.Context, c *libo2cb.ClusterStatus)
 	// CheckVolume finds the volume that a source of fstab names, and makes the checks of
 	// [libo2cb.DryRun.CheckHeartbeat] if a cluster is online. It returns nil, nil for a source that is not a disk.
 	// When CheckVolume is nil, the disks of volumes that are not mounted are not read.
@@ -123,7 +125,12 @@ type examination struct {
 func Examine(ctx context.Context, o Options) (Report, error) {
 	e := &examination{Options: o, manager: libo2cb.New(o.System), root: cmp.Or(o.System.Root, "/")}
 	e.status, e.statusErr = e.manager.Status(ctx)
-	if e.status.Cluster != nil && e.Reader != nil {
+	switch {
+	case e.status.Cluster == nil:
+		// No heartbeat runs.
+	case e.ReadBeating != nil:
+		e.ReadBeating(ctx, e.status.Cluster)
+	case e.Reader != nil:
 		libo2cb.ReadBeating(ctx, e.status.Cluster, e.Reader)
 	}
 	r := Report{Results: []Result{}}

@@ -11,7 +11,7 @@ import (
 )
 
 func TestReaderOfNothing(t *testing.T) {
-	if cmd, err := TurnReader("no-such-device", "R"); err == nil {
+	if cmd, err := Reader("no-such-device", "R"); err == nil {
 		t.Errorf("a command for no device: %v", cmd)
 	}
 }

@@ -8,9 +8,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"strings"
-	"sync"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -131,43 +129,24 @@ func CheckResponds(ctx context.Context, device string) error {
 	return err
 }
 
-// readVolume is the job of ReadVolume and ReadSizes.
+// readVolume is the job of ReadVolume.
 const readVolume = "o2cb_ctl read-volume"
 
 // readLimit is how long status waits for a superblock.
 const readLimit = 2 * time.Second
 
 func init() {
-	register(readVolume, func(ctx context.Context, _ string, devices []string) (*measured, error) {
+	register(readVolume, func(ctx context.Context, _ string, devices []string) (*volume.Volume, error) {
 		// The lock lets at most one process block on a disk. Only root can take it, so other users read without it.
 		ctx, stop := context.WithTimeout(ctx, readLimit)
 		defer stop()
-		if turn, err := beat.TakeTurn(ctx, filepath.Join(turnDir, "read-"+filepath.Base(devices[0]))); err == nil {
+		if turn, err := beat.TakeTurn(ctx, superblockTurn("/", devices[0])); err == nil {
 			defer turn.Close()
 		} else if ctx.Err() != nil {
 			return nil, err
 		}
-		return measure(devices[0])
+		return volume.Open(devices[0])
 	})
-}
-
-// measured is a volume with the results of its method Usage, or with zeros if that has failed.
-type measured struct {
-	volume.Volume
-	Used, Reserved uint64
-}
-
-func measure(device string) (*measured, error) {
-	v, err := volume.Open(device)
-	if err != nil {
-		return nil, err
-	}
-	m := &measured{Volume: *v}
-	if d, err := volume.OpenDevice(device); err == nil {
-		defer d.Close()
-		m.Used, m.Reserved, _ = v.Usage(d) // the total size is useful even without them
-	}
-	return m, nil
 }
 
 // ReadVolume reads a volume in a child process. It waits for a disk that hangs until ctx ends.
@@ -177,28 +156,7 @@ func ReadVolume(ctx context.Context, device string) (*volume.Volume, error) {
 
 // HeartbeatingNodes is [beat.Beating] for a volume whose heartbeat need not run here.
 func HeartbeatingNodes(ctx context.Context, v *volume.Volume) ([]int, error) {
-	return beat.Beating(ctx, reexec.Command(readBlocks, v.Device, v.UUID))
-}
-
-// ReadSizes fills in the sizes of this machine's mounted volumes whose disks answer. It reads the superblocks,
-// because statfs(2) takes a cluster lock, and would keep the volume busy while it waits for a dead node.
-func ReadSizes(ctx context.Context, volumes []libo2cb.VolumeStatus) {
-	ctx, stop := context.WithTimeout(ctx, readLimit)
-	defer stop()
-	var wait sync.WaitGroup
-	for i := range volumes {
-		if v := &volumes[i]; v.DiskBytes > 0 {
-			wait.Go(func() {
-				if read, err := ask[*measured](ctx, "read "+v.Source, readVolume, "/", []string{v.Source}); err == nil {
-					v.Bytes = read.Size()
-					v.UsedBytes = read.Used
-					v.ReservedBytes = read.Reserved
-					v.Indexed = read.Features.Has(volume.IncompatIndexedDirs)
-				}
-			})
-		}
-	}
-	wait.Wait()
+	return beat.Beating(ctx, beat.ReaderCommand(v.Device, v.UUID))
 }
 
 // CheckVolume finds the volume that the first field of a line of fstab names on this machine, and makes the checks

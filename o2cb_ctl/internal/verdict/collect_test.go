@@ -42,3 +42,17 @@ func TestUnattended(t *testing.T) {
 		t.Error("it asks while a node is dying")
 	}
 }
+
+// TestShared: the verdict within doctor uses the children and the nodes of doctor's own checks.
+func TestShared(t *testing.T) {
+	outer, done := Options{}.Shared()
+	defer done()
+	inner, innerDone := outer.Shared()
+	innerDone()
+	if outer.Disks == nil || inner.Disks != outer.Disks {
+		t.Error("the disks are not shared")
+	}
+	if outer.System.NodeCache == nil || inner.System.NodeCache != outer.System.NodeCache {
+		t.Error("the nodes are not shared")
+	}
+}

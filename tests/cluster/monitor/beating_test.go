@@ -22,10 +22,10 @@ func TestBeating(t *testing.T) {
 	rig.Heartbeat(t, c)
 	n := c.Node(0)
 	startDisk(c, n) // another path to it, beside the heartbeat's
-	command := []string{rig.Tool(t, "o2cb_ctl"), "read-blocks", disk, regionOf(n), "/run/turn"}
+	region := regionOf(n)
 	ask := func(limit string) lab.Result {
 		t.Helper()
-		return n.RunSelf("beating", append([]string{limit}, command...)...)
+		return n.RunSelf("beating", limit, disk, region, "/run/turn")
 	}
 	beat := func() (nodes []int) {
 		t.Helper()

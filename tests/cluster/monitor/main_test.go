@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"os/exec"
 	"testing"
 	"time"
 
@@ -19,21 +18,32 @@ func TestMain(m *testing.M) {
 	lab.Main(m, map[string]func([]string) int{"beating": beating})
 }
 
-// beating is the role that says who beats on a disk, within the time that it is
-// given: beating LIMIT COMMAND…, of which the command reads the blocks.
+// beating is the role that prints which nodes write heartbeats to a disk, as status reads them:
+// beating LIMIT DEVICE REGION LOCKFILE.
 func beating(args []string) int {
-	limit, err := time.ParseDuration(args[0])
-	if err == nil {
-		ctx, stop := context.WithTimeout(context.Background(), limit)
-		defer stop()
-		var nodes []int
-		if nodes, err = beat.Beating(ctx, exec.Command(args[1], args[2:]...)); err == nil {
-			err = json.NewEncoder(os.Stdout).Encode(nodes)
-		}
-	}
-	if err != nil {
+	if err := printBeating(args[0], args[1], args[2], args[3]); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
 	return 0
+}
+
+func printBeating(limit, device, region, turn string) error {
+	timeout, err := time.ParseDuration(limit)
+	if err != nil {
+		return err
+	}
+	ctx, stop := context.WithTimeout(context.Background(), timeout)
+	defer stop()
+	var disks beat.Disks
+	defer disks.Close()
+	reader, err := disks.Blocks(device, region, turn)
+	if err != nil {
+		return err
+	}
+	seen, err := reader.Look(ctx)
+	if err != nil {
+		return err
+	}
+	return json.NewEncoder(os.Stdout).Encode(seen.Beating)
 }

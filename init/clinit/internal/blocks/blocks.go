@@ -4,24 +4,9 @@
 package blocks
 
 import (
-	"errors"
-	"os"
-
-	"github.com/o2cb-go/o2cb/internal/reexec"
 	"github.com/o2cb-go/o2cb/libo2cb/beat"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 )
-
-const readerJob = "clinit-beats"
-
-func init() {
-	reexec.Register(readerJob, func(args []string) error {
-		if len(args) != 2 {
-			return errors.New("only clinit calls this program")
-		}
-		return beat.ServeBlocks(args[0], args[1], os.Stdin, os.Stdout)
-	})
-}
 
 // Open starts a reader for a running region. The caller must close it.
 func Open(r cluster.Region) (*beat.BlockReader, error) {
@@ -29,5 +14,5 @@ func Open(r cluster.Region) (*beat.BlockReader, error) {
 	if err != nil {
 		return nil, err
 	}
-	return beat.StartBlockReader(reexec.Command(readerJob, path, r.Name))
+	return beat.StartBlockReader(beat.ReaderCommand(path, r.Name))
 }

@@ -19,7 +19,6 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/doctor"
 	"github.com/o2cb-go/o2cb/libo2cb/usage"
-	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/child"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/front"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/guesthook"
@@ -155,9 +154,11 @@ func judge(ctx context.Context, env *front.Env) verdict.Cluster {
 
 // examine makes the checks of doctor.
 func examine(ctx context.Context, env *front.Env) []doctor.Result {
-	o := doctor.Options{System: env.Options(false), MeasureVolumes: child.ReadSizes, CheckGuests: guesthook.New(env.Root).Examine}
+	shared, done := verdict.Options{System: env.Options(false)}.Shared()
+	defer done()
+	o := doctor.Options{System: shared.System, MeasureVolumes: shared.Disks.ReadSizes, CheckGuests: guesthook.New(env.Root).Examine}
 	if env.Root == "/" { // the disks and their lock files are this machine's
-		o.Reader = child.TurnReader
+		o.ReadBeating = shared.Disks.ReadBeating
 	}
 	report, _ := doctor.Examine(ctx, o) // it fails only when the console closes
 	return report.Results

@@ -7,7 +7,6 @@ import (
 	"io"
 	"os"
 	"slices"
-	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -50,15 +49,17 @@ Exit status:
   o2cb_ctl doctor --json | jq '.results[] | {state, found}'`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			o := doctor.Options{System: env.Options(false), CheckGuests: guesthook.New(env.Root).Examine}
+			shared, done := verdict.Options{System: env.Options(false), Peers: !noPeers}.Shared()
+			defer done()
+			o := doctor.Options{System: shared.System, CheckGuests: guesthook.New(env.Root).Examine}
 			o.CheckWitness = func() (problem, fix string) { return checkWitness(env.Root) }
 			if !noPeers {
-				o.Peers = child.PeerOptionsAt(env.Root)
+				o.Peers = shared.Disks.PeerOptions()
 			}
 			if env.Root == "/" { // the disks are this machine's
-				o.Reader = child.TurnReader
+				o.ReadBeating = shared.Disks.ReadBeating
 				o.CheckVolume = child.CheckVolume
-				o.MeasureVolumes = child.ReadSizes
+				o.MeasureVolumes = shared.Disks.ReadSizes
 				if os.Geteuid() == 0 {
 					o.TestFenceDevice = fence.Test
 				}
@@ -67,7 +68,7 @@ Exit status:
 			if err != nil {
 				return err
 			}
-			c := settledVerdict(cmd.Context(), verdict.Options{System: o.System, Peers: !noPeers})
+			c := settledVerdict(cmd.Context(), shared)
 			all := DoctorReport{c.Verdict, c.AddTo(report)}
 			err = cli.Show(env.Std.Out, asJSON, all, printExamination)
 			if err == nil && all.Errors > 0 {
@@ -117,7 +118,7 @@ func aboutToStart(g clinit.GroupReport) bool {
 
 // printExamination prints a row for each result, its fix below it, and sums them up.
 func printExamination(out io.Writer, report DoctorReport) error {
-	w := tabwriter.NewWriter(out, 0, 8, 2, ' ', 0)
+	w := cli.NewTabWriter(out)
 	for _, r := range report.Results {
 		cli.Printf(w, "%s\t%s\t%s\n", string(r.State), r.Check, r.Found)
 		if r.Fix != "" {
