@@ -156,6 +156,8 @@ type GroupReport struct {
 
 	Addresses []string `json:"addresses,omitempty"` // the addresses that move with the group
 
+	LocalData *LocalData `json:"localData,omitempty"` // set only on the group's node
+
 	Frozen  bool           `json:"frozen,omitempty"`  // the group runs on this node, and is frozen
 	Nowhere bool           `json:"nowhere,omitempty"` // the group should run, but no cluster node owns it
 	Cluster *ClusterReport `json:"cluster,omitempty"` // set only for a cluster group

@@ -43,6 +43,7 @@ const (
 	UnknownLevel     = "unknown-level"
 	CheckPending     = "check-pending"
 	LineRunning      = "line-running" // the group waits for the end of a line
+	LocalData        = "local-data"
 	SystemdMissing   = "systemd-missing"
 	// Unclassified is the code of a problem that clinit has reported without one.
 	Unclassified = "unclassified"

@@ -11,7 +11,7 @@ import (
 	"github.com/o2cb-go/o2cb/tests/harness/rig"
 )
 
-const addSite = "clinit add site --unit site --address 10.9.0.80 --check 'test -e /srv/data/up'"
+const addSite = "clinit add site --unit site --address 10.9.0.80 --check 'test -e /srv/data/up' --disposable /var/lib/site"
 
 // siteUnit is outside the directories of systemd, so "systemctl disable" would remove it.
 const siteUnit = "/opt/site.service"
@@ -103,6 +103,9 @@ func testAddRefusals(t *testing.T, alpha, beta *lab.Node, spare string) {
 	says(t, alpha, "clinit add db --agent 'Filesystem device="+spare+" directory=/srv/db fstype=ext4'", 1, "beta: the resource of heartbeat:Filesystem is in use")
 	beta.MustShell("umount /mnt")
 
+	beta.MustShell("echo data >/var/lib/site/dump")
+	says(t, alpha, "clinit add site --unit site", 1, "beta: site keeps data in /var/lib/site", "--disposable /var/lib/site")
+
 	says(t, alpha, addSite+" --only bta", 1, "did you mean beta?")
 	says(t, alpha, addSite+" --ssh 'ssh -p 1'", 1, "beta: ssh cannot log in")
 	beta.MustShell("echo 'other:x:run,:respawn:sleep 1000' >/etc/cltab")
@@ -141,7 +144,7 @@ func testAddKilled(t *testing.T, alpha, beta *lab.Node) {
 	// The check fails, so the command is still waiting when it is killed.
 	says(t, alpha, "rm /srv/data/up; setsid "+addSite+` >/tmp/out 2>&1 &
 		until pgrep -g $! -f 'init-step set-leve[l]' >/dev/null; do sleep 0.2; done; kill -KILL -$!; touch /srv/data/up`, 0)
-	says(t, beta, addSite, 0, "can take it over", "site keeps files in /var/lib/site", "site cannot write to a shared volume")
+	says(t, beta, addSite, 0, "can take it over", "site cannot write to a shared volume")
 	on := runsOn("site", alpha, beta)
 	if len(on) != 1 {
 		t.Fatalf("the unit runs on %d nodes", len(on))

@@ -27,7 +27,7 @@ const prepareDatabases = preparePostgreSQL + `
 systemctl -q disable mariadb mariadb.socket # as on Debian 13; the socket would start a server that its package has left stopped
 mkdir /etc/systemd/system/redis-server.service.d
 printf '[Service]\nPrivateUsers=no\n' >/etc/systemd/system/redis-server.service.d/lab.conf
-printf '[server]\ndatadir=/srv/data/mysql\ninnodb_flush_method=fsync\ninnodb_log_file_buffering=ON\n' >/etc/mysql/mariadb.conf.d/90-cluster.cnf`
+printf '[server]\ndatadir=/srv/data/mysql\n' >/etc/mysql/mariadb.conf.d/90-cluster.cnf`
 
 // TestDatabases: with a plain clinit add, MariaDB and Redis survive an upgrade of their packages on both nodes,
 // and PostgreSQL completes a long recovery after a failover.
@@ -48,7 +48,7 @@ func TestDatabases(t *testing.T) {
 func testDatabaseUpgrades(t *testing.T, owner, standby *lab.Node) {
 	owner.MustShell(`set -e; cp -a /var/lib/mysql /srv/data/mysql
 		clinit add mariadb --unit mariadb --check 'mariadb-admin ping' --prefer $(hostname)
-		clinit add redis --unit redis-server --prefer $(hostname)
+		clinit add redis --unit redis-server --disposable /var/lib/redis --prefer $(hostname)
 		mariadb -e "create database d; create table d.t select 'still here' as x"; redis-cli set x 'still here'`)
 	for _, n := range []*lab.Node{standby, owner} {
 		const pid = "pgrep -x mariadbd"

@@ -102,14 +102,16 @@ func TestServices(t *testing.T) {
 			case "shop":
 				there.MustShell(`! clinit check | grep 'restart policy' && echo '    restart: always' >>/srv/data/shop/compose.yml &&
 					clinit check | grep 'restart policy' && sed -i '$d' /srv/data/shop/compose.yml`)
+				testDockerVolume(t, there)
 			}
 		})
 	}
+	t.Run("local data", func(t *testing.T) { testLocalData(t, alpha, beta) })
 	t.Run("twins", func(t *testing.T) { testShortTwins(t, c) })
 }
 
 // checkBuffered checks that MariaDB has no file open with O_DIRECT, also after it has made a new redo log on the volume.
-// Without the guide's setting for the log it has one, and doctor reports that.
+// The administrator's own MYSQLD_OPTS still apply. A unit that ignores that variable has such a file, and doctor reports it.
 func checkBuffered(t *testing.T, n *lab.Node) {
 	t.Helper()
 	expect := func(want string) {
@@ -138,7 +140,12 @@ func checkBuffered(t *testing.T, n *lab.Node) {
 	expect("")
 	n.MustShell("echo 'innodb_log_file_size = 128M' >>" + config + restart)
 	expect("")
-	n.MustShell("sed -i /innodb_log_file_buffering/d" + config + restart)
+	const override = " >/etc/systemd/system/mariadb.service.d/own.conf && systemctl daemon-reload"
+	n.MustShell(`mkdir -p /etc/systemd/system/mariadb.service.d && echo MYSQLD_OPTS=--max-connections=77 >/etc/default/own &&
+		printf '[Service]\nEnvironmentFile=/etc/default/own\n'` + override + restart + " && mariadb -Ne 'select @@max_connections' | grep -x 77")
+	expect("")
+	n.MustShell("sed -i s/77/78/ /etc/default/own" + restart + " && mariadb -Ne 'select @@max_connections' | grep -x 78")
+	n.MustShell(`printf '[Service]\nExecStart=\nExecStart=/usr/sbin/mariadbd --innodb-flush-method=fsync\n'` + override + restart)
 	expect("/srv/data/mysql/ib_logfile0")
 }
 

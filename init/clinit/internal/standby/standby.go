@@ -98,7 +98,7 @@ func (w Watcher) Watch(ctx context.Context) {
 		}
 		w.OnResult(r, result)
 		due = time.Now().Add(readyInterval)
-		if len(result.Obstacles)+len(result.Warnings) > 0 {
+		if len(result.Obstacles)+len(result.Warnings) > 0 || r.Starting {
 			// Slow checks get a longer interval, so that they run about a twentieth of the time.
 			due = time.Now().Add(min(max(unreadyInterval, 20*time.Since(start)), readyInterval))
 		}

@@ -47,6 +47,7 @@ var serviceFlags = [][2]string{
 	{"check", "`CHECK` add: a URL, tcp:PORT or a command that shows that the service works"},
 	{"test", "`COMMAND` add: a command that must succeed on a node before the service starts there"},
 	{"volume", "`DIR` add: a mount point that it needs; default: all OCFS2 volumes of fstab"},
+	{"disposable", "`DIR` add: a local folder whose data may be lost in a failover"},
 	{"after", "`GROUP` add: start it after this group"},
 	{"with", "`GROUP` add: run it on the node of this group"},
 	{"only", "`NODES` add: the only nodes that may run it"},

@@ -20,8 +20,10 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/address"
 	"github.com/o2cb-go/o2cb/init/clinit/build"
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
+	"github.com/o2cb-go/o2cb/internal/localdata"
 	"github.com/o2cb-go/o2cb/internal/pacemaker"
 	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/internal/problemcode"
 	"github.com/o2cb-go/o2cb/internal/procfs"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 	"github.com/o2cb-go/o2cb/internal/tablecmd"
@@ -38,6 +40,7 @@ type Service struct {
 	Probe     []string // those of the addresses that must not be in use on any machine
 	Tests     []string // commands that have to pass; see tablecmd.Command.Export
 	New       string   // the lines of the group, unless a table has it already; none of its resources may be active
+	Data      string   `json:",omitempty"` // the lines of the group, if its local data is to be found
 }
 
 // ServiceFacts is the answer of LookAtService.
@@ -49,6 +52,7 @@ type ServiceFacts struct {
 	NoCgroups   *clinit.Obstacle `json:",omitempty"` // why the machine can run no cluster group
 	SELinux     *clinit.Obstacle `json:",omitempty"` // likewise
 	NoHeartbeat bool             `json:",omitempty"` // the cluster is online here, but no heartbeat runs
+	LocalData   []string         `json:",omitempty"` // the folders on local disks in which the group would keep data
 }
 
 // LookAtService describes the units and the addresses of a service on this machine, runs its tests, and returns the
@@ -97,6 +101,9 @@ func (m *Machine) LookAtService(ctx context.Context, s Service) (f ServiceFacts,
 	if pacemaker.HasRun(m.root) {
 		u, _ := m.lookAtUnit(ctx, "pacemaker.service") // only for a warning
 		f.Pacemaker = len(u.Enabled)+len(u.Active) > 0
+	}
+	if data, _ := cltab.Parse(build.TableFile, s.Data); len(data.Cluster) > 0 {
+		f.LocalData = localdata.New(m.root, m.output).Expected(ctx, data, data.Cluster[0])
 	}
 	table, _ := cltab.Parse(build.TableFile, s.New)
 	for _, l := range table.Lines {
@@ -253,7 +260,9 @@ func (m *Machine) AwaitHealth(ctx context.Context, group string) (*clinit.Report
 			needsNoStandby := !found || g.Cluster == nil || g.Cluster.Limited
 			settled := needsNoStandby || len(g.Cluster.Standby) > 0
 			differs := slices.ContainsFunc(r.Nodes, func(n clinit.NodeReport) bool { return len(n.Differs) > 0 })
-			concernsGroup := func(p clinit.Problem) bool { return slices.Contains(p.Groups, group) }
+			concernsGroup := func(p clinit.Problem) bool {
+				return slices.Contains(p.Groups, group) && p.Code != problemcode.LocalData // waiting does not end that
+			}
 			if settled && !differs && !slices.ContainsFunc(r.Problems(), concernsGroup) {
 				return r, nil
 			}

@@ -16,7 +16,7 @@ import (
 func Commands(lines []string) (all []tablecmd.Command) {
 	table, _ := cltab.Parse(cltab.DefaultPath, strings.Join(lines, "\n")) // the check of the whole table reports errors
 	for _, l := range table.Lines {
-		if levels := l.Levels.Names(); l.Own() == nil && l.Unit() == "" && len(levels) > 0 {
+		if levels := l.Levels.Names(); l.Own() == nil && l.Unit() == "" && l.Mode != cltab.Off && len(levels) > 0 {
 			all = append(all, tablecmd.Command{Text: l.Command, Group: l.Group, Tag: l.Tag, Level: levels[0]})
 		}
 	}

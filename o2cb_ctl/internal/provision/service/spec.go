@@ -19,7 +19,9 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/internal/lazy"
+	"github.com/o2cb-go/o2cb/internal/localdata"
 	"github.com/o2cb-go/o2cb/internal/shellword"
 )
 
@@ -159,7 +161,7 @@ func (s Spec) check() error {
 	}
 	runs := s.Has("unit", "command", "agent", "start", "nfs")
 	switch {
-	case s.Has("guest") && (runs || s.Has("stop", "test", "volume")):
+	case s.Has("guest") && (runs || s.Has("stop", "test", "volume", "disposable")):
 		return errors.New("a guest has no other lines: add them as a second service with --with " + s.Name)
 	case !runs && !s.Has("guest"):
 		return errors.New("what is " + s.Name +
@@ -222,6 +224,11 @@ func (w *writer) option(name, value string) error {
 			return fmt.Errorf("--volume %s: write the whole path of the mount point, such as /srv/data", value)
 		}
 		w.line("volume", "test,", "test", "mountpoint -q "+shellword.Quote(path.Clean(value)))
+	case "disposable":
+		if !path.IsAbs(value) || cltab.CutComment(value) != value {
+			return fmt.Errorf("--disposable %s: write the whole path of a folder, such as /var/lib/app, without a comment", value)
+		}
+		w.line(localdata.Tag, localdata.Levels, string(cltab.Off), path.Clean(value))
 	case "agent":
 		parts := agentParts().FindStringSubmatch(value)
 		options := parts[1]

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
+	"github.com/o2cb-go/o2cb/internal/localdata"
 )
 
 // heading is the first line of a new table. It also replaces a table that has lost its last line, because an empty
@@ -87,7 +88,8 @@ func Entries(table string) (all []string) {
 }
 
 // Missing returns the wanted lines that are not among own, the present lines of a group. ok reports whether they may
-// be appended. An existing group may only gain settings, and only if all its present lines are wanted.
+// be appended. An existing group may only gain settings and disposable folders, and only if all its present lines are
+// wanted.
 func Missing(own, wanted []string) (missing []string, ok bool) {
 	missing = slices.DeleteFunc(slices.Clone(wanted), func(line string) bool { return slices.Contains(own, line) })
 	if len(own) == 0 || len(missing) == 0 {
@@ -95,6 +97,7 @@ func Missing(own, wanted []string) (missing []string, ok bool) {
 	}
 	changed := slices.ContainsFunc(own, func(line string) bool { return !slices.Contains(wanted, line) })
 	return missing, !changed && !slices.ContainsFunc(missing, func(line string) bool {
-		return !strings.HasPrefix(line, ":::")
+		table, _ := cltab.Parse(cltab.DefaultPath, line)
+		return !strings.HasPrefix(line, ":::") && !slices.ContainsFunc(table.Lines, localdata.IsConfirmation)
 	})
 }
