@@ -17,15 +17,14 @@ func TestFindings(t *testing.T) {
 		survey Survey
 		want   string
 	}{
-		"protected":                {Survey{Enabled: true, Guests: guest(Protected), Stopped: []string{"vm2"}, Hosts: both}, "[]"},
-		"no keeper":                {Survey{Enabled: true, Guests: guest(Unprotected), Hosts: both}, "warning guest-unsafe vm1 its problem"},
-		"twice":                    {Survey{Enabled: true, Guests: guest(Conflict), Hosts: both}, "error guest-unsafe vm1 its problem"},
-		"stopped":                  {Survey{Stopped: []string{"vm2"}}, "corrupts their disks: vm2 o2cb_ctl libvirt enable"},
-		"hook deleted":             {Survey{Guests: guest(Protected)}, "corrupts their disks: vm1"},
-		"not loaded":               {Survey{Enabled: true, Stale: []string{"libvirtd"}}, "libvirtd has not loaded"},
-		"enabled before the mount": {Survey{Enabled: true, Unregistered: []string{"/srv"}}, "not known to be enabled on beta"},
-		"old program":              {Survey{Broken: "it is too old", Stopped: []string{"vm2"}}, "it is too old"},
-		"other host":               {Survey{Enabled: true, Hosts: []string{"alpha"}}, "not known to be enabled on beta"},
+		"protected":    {Survey{Enabled: true, Guests: guest(Protected), Stopped: []string{"vm2"}, Hosts: both}, "[]"},
+		"no keeper":    {Survey{Enabled: true, Guests: guest(Unprotected), Hosts: both}, "warning guest-unsafe vm1 its problem"},
+		"twice":        {Survey{Enabled: true, Guests: guest(Conflict), Hosts: both}, "error guest-unsafe vm1 its problem"},
+		"stopped":      {Survey{Stopped: []string{"vm2"}}, "corrupts their disks: vm2 o2cb_ctl libvirt enable"},
+		"hook deleted": {Survey{Guests: guest(Protected)}, "corrupts their disks: vm1"},
+		"not loaded":   {Survey{Enabled: true, Stale: []string{"libvirtd"}}, "libvirtd has not loaded"},
+		"old program":  {Survey{Broken: "it is too old", Stopped: []string{"vm2"}}, "it is too old"},
+		"other host":   {Survey{Enabled: true, Hosts: []string{"alpha"}}, "not known to be enabled on beta"},
 	} {
 		results := test.survey.findings([]string{"beta"})
 		if got := fmt.Sprint(results); len(results) > 1 || !strings.Contains(got, test.want) {

@@ -30,10 +30,6 @@ func TestEnableAndDisable(t *testing.T) {
 		t.Errorf("a second run: %q", again)
 	}
 	beta.refuses(g, "it runs on alpha:")
-	s, err := beta.Survey(t.Context())
-	if missing := s.Without([]string{"Alpha.example.org", "gamma"}); err != nil || !slices.Equal(missing, []string{"gamma"}) {
-		t.Errorf("hosts without the hook: %q, %v", missing, err)
-	}
 	alpha.perform(alpha.Disable(t.Context()))
 	if again := alpha.perform(alpha.Disable(t.Context())); len(again) > 0 || alpha.Enabled() || alpha.only().State != Unprotected {
 		t.Errorf("after disable: %q, %+v", again, alpha.only())
@@ -133,33 +129,40 @@ func TestForeignHookIsKept(t *testing.T) {
 
 // This test is not parallel: a fork elsewhere would keep a new program busy.
 func TestScriptFailsOnlyToRefuse(t *testing.T) {
-	for name, c := range map[string]struct {
-		program string
-		refuses bool
-	}{
-		"removed":    {"", false},
-		"downgraded": {"echo unknown command; exit 1", false},
-		"allows":     {"exit 0", false},
-		"refuses":    {"exit 77", true},
-		"crashes":    {`[ "$5" = probe ] && echo supported || kill -9 $$`, true},
-	} {
-		program := filepath.Join(t.TempDir(), "it's o2cb_ctl")
-		if c.program != "" {
-			if err := os.WriteFile(program, []byte("#!/bin/sh\n"+c.program), 0o755); err != nil {
-				t.Fatal(err)
-			}
-		}
-		// The script finds this logger, and not that of the system.
-		dir := filepath.Dir(program)
-		if err := os.WriteFile(dir+"/logger", []byte("#!/bin/sh\necho \"$*\" >>\"$0.out\"; exit 1"), 0o755); err != nil {
+	dir := t.TempDir()
+	write := func(name, text string) {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte("#!/bin/sh\n"+text), 0o755); err != nil {
 			t.Fatal(err)
 		}
-		for _, operation := range []string{"migrate", "prepare", "start", "started", "reconnect", "restore", "stopped", "release", "new"} {
-			cmd := exec.Command("sh", "-c", string(script(program)), "o2cb", "vm1", operation, "begin", "-")
-			cmd.Env = []string{"PATH=" + dir}
-			err := cmd.Run()
-			if want := c.refuses && slices.Contains([]string{"migrate", "prepare", "start"}, operation); (err != nil) != want {
-				t.Errorf("%s, %s: %v", name, operation, err)
+	}
+	// The script finds these, and not those of the system, which has no volume. vms.TestLibvirtGuide has a real one.
+	write("logger", `echo "$*" >>"$0.out"; exit 1`)
+	write("stat", `[ "$5" = "/srv/Bob's & co" ] && echo 7461636f || echo ef53`)
+	for name, c := range map[string]struct {
+		program                     string
+		refusesShared, refusesLocal bool
+	}{
+		"removed":    {"", false, false},
+		"downgraded": {"echo unknown command; exit 1", false, false},
+		"allows":     {"exit 0", false, false},
+		"refuses":    {"exit 77", true, true},
+		"crashes":    {`[ "$5" = probe ] && echo supported || { echo '<dom'; kill -9 $$; }`, true, false},
+	} {
+		if c.program != "" {
+			write("it's "+name, c.program)
+		}
+		text := string(script(filepath.Join(dir, "it's "+name)))
+		_ = os.Remove(dir + "/logger.out")
+		for image, refuses := range map[string]bool{"/srv/Bob&apos;s &amp; co": c.refusesShared, "/var/local": c.refusesLocal} {
+			for _, operation := range []string{"migrate", "prepare", "start", "started", "reconnect", "restore", "release", "new"} {
+				cmd := exec.Command("sh", "-c", text, "o2cb", "vm1", operation, "begin", "-")
+				cmd.Env = []string{"PATH=" + dir + ":" + os.Getenv("PATH")}
+				cmd.Stdin = strings.NewReader("<disk type='file'>\n  <source file='" + image + "' index='1'/>\n</disk>\n")
+				out, err := cmd.Output()
+				want := refuses && slices.Contains([]string{"migrate", "prepare", "start"}, operation)
+				if (err != nil) != want || len(out) > 0 {
+					t.Errorf("%s, %s, %s: %v, %q", name, image, operation, err, out)
+				}
 			}
 		}
 		logged, _ := os.ReadFile(dir + "/logger.out")

@@ -34,7 +34,7 @@ func TestFixes(t *testing.T) {
 			h.must(h.alpha.start(h.vm))
 			h.must(os.Remove(h.alpha.path(guestlock.HookFile)))
 		}, enableHook, enable},
-		"other host": {enable, "run this there, even without libvirt: " + enableHook, func(h hosts) { h.beta.enable() }},
+		"other host": {func(h hosts) { h.recordAsReleased("alpha"); enable(h) }, "type there: " + enableHook, func(h hosts) { h.beta.enable() }},
 		"twice": {func(h hosts) { h.alpha.launch(h.vm); h.beta.launch(h.vm); both(h) },
 			`"virsh destroy vm1" only there`, func(h hosts) { h.beta.stop(h.vm) }},
 		"shared image": {func(h hosts) {

@@ -30,6 +30,12 @@ const (
 	shortLimit = 10 * time.Second
 )
 
+// ErrUndecided marks an error of [Host.Hook] that can also affect a guest without an image on a volume. The program
+// must not exit with [Refused] then, so that the script decides.
+var ErrUndecided = errors.New("the hook of o2cb has failed")
+
+func undecided(err error) error { return fmt.Errorf("%w: %w", ErrUndecided, err) }
+
 // Hook handles one call of libvirt's QEMU hook, with the guest's XML as its input. An error refuses
 // a start or a migration. The hook's script ignores errors of other operations, because libvirt
 // kills a guest if "reconnect" fails. See https://libvirt.org/hooks.html.
@@ -47,14 +53,17 @@ func (h Host) Hook(ctx context.Context, operation string, in io.Reader, out io.W
 	}
 	text, err := io.ReadAll(in)
 	if err != nil {
-		return err
+		return undecided(err)
 	}
 	d, err := guestlock.ParseDomain(text)
 	if err != nil {
-		return err
+		return undecided(err)
 	}
 	if d.UUID == "" {
-		return fmt.Errorf("the XML of %s has no <uuid>", d.Name)
+		return undecided(fmt.Errorf("the XML of %s has no <uuid>", d.Name))
+	}
+	if _, err := h.Volumes(); err != nil {
+		return undecided(err)
 	}
 	return handle(ctx, call{d, text, out})
 }

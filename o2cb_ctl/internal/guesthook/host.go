@@ -3,7 +3,7 @@
 // Package guesthook lets a libvirt guest with disks on OCFS2 run on one host at a time. Package guestlock describes
 // the locks.
 //
-// libvirt calls [Host.Hook] through a script that [Host.Enable] installs. The package uses these words:
+// libvirt calls [Host.Hook] through a script that [Host.Install] writes. The package uses these words:
 //
 //   - A keeper is a process that holds the locks of one guest for as long as its QEMU runs. The hook starts it, and
 //     sends it commands through a FIFO.
@@ -213,19 +213,19 @@ func (h Host) startKeeper(ctx context.Context, d call, m mode) error {
 	}
 	definition, err := memoryFile(d)
 	if err != nil {
-		return err
+		return undecided(err)
 	}
 	defer definition.Close()
 	cmd := reexec.Command(keeperJob, d.Name, string(m), h.root)
 	cmd.Stdin = definition
 	conn, _, err := reexec.Start(cmd)
 	if err != nil {
-		return fmt.Errorf("start the process that keeps the locks: %w", err)
+		return undecided(fmt.Errorf("start the process that keeps the locks: %w", err))
 	}
 	defer conn.Close()
 	answer, err := patience.Until(ctx, func() (f reexec.Failure, err error) {
 		if _, err = conn.Receive(&f); err != nil {
-			err = fmt.Errorf("the process that keeps the locks has exited: %w", err)
+			err = undecided(fmt.Errorf("the process that keeps the locks has exited: %w", err))
 		}
 		return f, err
 	})

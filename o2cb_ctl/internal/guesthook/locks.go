@@ -178,8 +178,12 @@ func (s *lockSet) take(l *lock, m mode) (err error) {
 	}
 	if err != nil {
 		l.file.Close()
+		return err
 	}
-	return err
+	if l.Kind == imageFile {
+		_ = hide(l.file) // after a failure, the survey reports the image
+	}
+	return nil
 }
 
 // wait locks a file that other processes lock only briefly. how is a mode of flock(2). After 20 seconds, it fails

@@ -37,7 +37,7 @@ type Hosts struct {
 }
 
 // Start boots count hosts that form a cluster with the default timeouts, and mount Volume now and at each boot.
-// Root can log in from each to the others. Neither the hook nor clinit is enabled.
+// Root can log in from each to the others. They have the hook, and clinit is not enabled.
 func Start(t *testing.T, release string, count int, options ...lab.Option) *Hosts {
 	t.Helper()
 	h := Machines(t, release, count, options...)

@@ -3,6 +3,7 @@
 package vms
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -19,12 +20,16 @@ type managed struct {
 	hosts *virt.Hosts
 }
 
-// manage starts clinit with a guest on all hosts. Those in hooked get the libvirt hook first.
+// manage starts clinit with a guest on all hosts. Only those in hooked keep the libvirt hook.
 func manage(t *testing.T, h *virt.Hosts, hooked []*lab.Node, edits ...string) managed {
 	g := managed{h.NewGuest(t, "vm1", edits...), h}
 	explainFailure(t, h.Nodes())
 	g.write("")
-	booted.Together(t, hooked, "o2cb_ctl libvirt enable")
+	for _, n := range h.Nodes() {
+		if !slices.Contains(hooked, n) {
+			n.MustRun("o2cb_ctl", "libvirt", "disable")
+		}
+	}
 	booted.Together(t, h.Nodes(), "systemctl enable --now clinit && sync")
 	return g
 }

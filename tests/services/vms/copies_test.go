@@ -21,7 +21,6 @@ func TestCopies(t *testing.T) {
 	g := managed{h.NewGuest(t, "vm1"), h}
 	explainFailure(t, h.Nodes())
 	g.Define(t, alpha)
-	booted.Together(t, h.Nodes(), "o2cb_ctl libvirt enable")
 	alpha.MustShell("virsh start vm1")
 	// says returns the last group of the pattern.
 	says := func(script string, status int, pattern string) string {

@@ -38,7 +38,6 @@ func newPair(t *testing.T, h *virt.Hosts, disk string, edits ...string) *pair {
 		guest: h.NewGuest(t, "vm1", edits...)}
 	explainFailure(t, p.both)
 	booted.Together(t, p.both, `set -e
-		o2cb_ctl libvirt enable
 		echo :::guest:vm1=`+p.guest.XML+` >/etc/cltab
 		systemctl enable --now clinit
 		sync`)

@@ -75,7 +75,6 @@ func TestFirmware(t *testing.T) {
 
 		// The hook comes too late, so only alpha has the state.
 		alpha.MustRun("virsh", "destroy", "win11")
-		booted.Together(t, h.Nodes(), "o2cb_ctl libvirt enable")
 		typeClinit(t, alpha, "add win11 --guest "+xml, 1, "start it here once")
 		alpha.MustShell(": >" + uefiSerial + "; virsh start win11")
 		kept("a start by virsh", firstFirmware(t, alpha), 1, 0)

@@ -22,7 +22,7 @@ func TestFixesOfGuests(t *testing.T) {
 	paths := "set -e; xml=" + g.XML + " image=" + g.Image + "\n"
 	const typed, dump = `eval "$1"`, `.*or type: (.*) \[`
 	for _, c := range []struct{ provoke, fix, follow string }{
-		{"", `run (o2cb_ctl libvirt enable)`, typed},
+		{"o2cb_ctl libvirt disable", `run (o2cb_ctl libvirt enable)`, typed},
 		{"virsh autostart vm1", `run (.*) \[`, typed},
 		{"rm $xml", "mount its volume" + dump, typed + `; test $(stat -c %a $xml) = 600`},
 		{`sed -i "s|$xml|$image|" /etc/cltab; truncate -s 5M $image`, `name the XML file, not the image`, `sed -i "s|$image|$xml|" /etc/cltab`},

@@ -33,6 +33,7 @@ func TestLibvirtGuide(t *testing.T) {
 		case strings.Contains(b.Text, "virsh start"):
 			g.AwaitWrites(t, alpha)
 			typeRefusedStart(t, alpha)
+			beta.MustShell(failingProgram)
 		case strings.Contains(b.Text, "virsh migrate"):
 			g.AwaitWrites(t, beta)
 		case strings.Contains(b.Text, "clinit add"):
@@ -57,10 +58,14 @@ func TestLibvirtGuide(t *testing.T) {
 	}
 }
 
+// failingProgram gives the hook XML that its program cannot read. Only the guest on the volume is refused.
+const failingProgram = `prepare() { printf "<disk type='file'>\n<source file='$1'/>\n" | /etc/libvirt/hooks/qemu.d/o2cb vm2 prepare begin -; }
+	prepare /etc/hostname && ! prepare /srv/data/vm1.qcow2 && test $(stat -c %a /srv/data/vm1.qcow2) = 600`
+
 // typeRefusedStart types the command that the page shows with its error.
 func typeRefusedStart(t *testing.T, n *lab.Node) {
 	t.Helper()
-	shown, err := guide.Section(page, "1. Allow one host at a time")
+	shown, err := guide.Section(page, "1. Start a guest")
 	if err != nil || len(shown) != 2 {
 		t.Fatalf("%s shows %q, want a command and its error: %v", page, shown, err)
 	}

@@ -26,8 +26,7 @@ func hookEnable(r *hookRig) {
 	r.doctor(r.alpha, "warning", "vm1 holds no locks")
 	r.prints(r.alpha, "o2cb_ctl libvirt enable --dry-run && test ! -e /etc/libvirt/hooks/qemu.d/o2cb", 0, "lock the disks of vm1")
 	// systemd kills all processes of this service when the command has exited.
-	r.prints(r.alpha, "systemd-run --quiet --wait --pipe o2cb_ctl libvirt enable", 0, "reload libvirtd", "protected", "not known to be enabled on beta")
-	r.doctor(r.alpha, "warning", "not known to be enabled on beta")
+	r.prints(r.alpha, "systemd-run --quiet --wait --pipe o2cb_ctl libvirt enable", 0, "reload libvirtd", "protected")
 	r.prints(r.beta, "o2cb_ctl libvirt enable", 1, "vm1 also runs on alpha")
 	r.doctor(r.alpha, "error", "vm1 also runs on beta")
 	booted.Together(r.T, r.hosts.Nodes(), "virsh domstate vm1 | grep paused")
@@ -150,5 +149,6 @@ func hookPackage(r *hookRig) {
 	r.start(r.beta)
 	r.heldBy(r.beta)
 	r.destroy(r.beta)
-	r.alpha.MustShell("dpkg -P o2cb && test ! -e /etc/libvirt/hooks/qemu.d/o2cb")
+	r.alpha.MustShell("o2cb_ctl libvirt disable && " + install + " && test ! -e /etc/libvirt/hooks/qemu.d/o2cb")
+	r.alpha.MustShell("dpkg -P o2cb && test ! -e /etc/o2cb/libvirt-disabled")
 }

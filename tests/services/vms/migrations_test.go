@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/o2cb-go/o2cb/tests/harness/booted"
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
 	"github.com/o2cb-go/o2cb/tests/harness/virt"
 )
@@ -25,7 +24,6 @@ func TestMigrations(t *testing.T) {
 	onBothReleases(t, func(t *testing.T, release string) {
 		h := virt.Start(t, release, 2)
 		here, there := h.Node(0), h.Node(1)
-		booted.Together(t, h.Nodes(), "o2cb_ctl libvirt enable")
 		t.Log(here.MustRun("virsh", "version").Stdout)
 		g := h.NewGuest(t, "vm1")
 		boots := 0

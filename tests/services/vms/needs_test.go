@@ -17,7 +17,6 @@ func TestNeedsOfGuests(t *testing.T) {
 	onBothReleases(t, func(t *testing.T, release string) {
 		h := virt.StartUEFI(t, release, 1)
 		alpha := h.Node(0)
-		alpha.MustShell("o2cb_ctl libvirt enable")
 		g := h.NewGuest(t, "vm1")
 		alpha.WriteFile("/etc/cltab", []byte(":::guest:vm1=/etc/vm1.xml\n"), 0o644)
 		const (
@@ -35,6 +34,7 @@ func TestNeedsOfGuests(t *testing.T) {
 			{"<emulator>/usr/bin/kvm2</emulator>", "", "install the package that", "ln -s qemu-system-x86_64 /usr/bin/kvm2"},
 			{"<disk device='cdrom'><source file='/root/a.iso'/></disk>", "", "provide it", "touch a.iso"},
 			{"", `sed -i "s/<os>/<os firmware='efi'>/" $xml; mv /usr/share/qemu/firmware .`, "install the package ovmf", "mv firmware /usr/share/qemu"},
+			{"", "mv /usr/bin/virsh .", "install the packages of libvirt", "mv virsh /usr/bin"},
 			{tpm, "mv /usr/bin/swtpm_setup .", "install the packages swtpm", "mv swtpm_setup /usr/bin"},
 			{"<interface type='network'><source network='lan'/></interface>", "", `define it .* type: (.*) \[`,
 				`echo "<network><name>lan</name><forward mode='bridge'/><bridge name='br0'/></network>" >n; virsh net-define n; ` + typed},
@@ -77,7 +77,7 @@ func TestPoolsAndVerdict(t *testing.T) {
 		alpha, beta := h.Node(0), h.Node(1)
 		explainFailure(t, h.Nodes())
 		// A daemon that exits when it is idle would list the pool again at its next start.
-		booted.Together(t, h.Nodes(), `set -e; echo LIBVIRTD_ARGS= >/etc/default/libvirtd; systemctl restart libvirtd; o2cb_ctl libvirt enable
+		booted.Together(t, h.Nodes(), `set -e; echo LIBVIRTD_ARGS= >/etc/default/libvirtd; systemctl restart libvirtd
 			mkdir -p /srv/data/pool; virsh pool-create-as images dir --target /srv/data/pool`)
 		p := h.NewGuest(t, "vm2", "disk type='file'", "disk type='volume'", "file='/srv/data/vm2.qcow2'", "pool='images' volume='vm2.qcow2'")
 		alpha.MustShell("mv " + p.Image + " /srv/data/pool")

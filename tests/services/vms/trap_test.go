@@ -5,6 +5,7 @@ package vms
 import (
 	"testing"
 
+	"github.com/o2cb-go/o2cb/tests/harness/booted"
 	"github.com/o2cb-go/o2cb/tests/harness/rig"
 	"github.com/o2cb-go/o2cb/tests/harness/virt"
 )
@@ -15,6 +16,7 @@ func TestTrap(t *testing.T) {
 	rig.Soak(t)
 	h := virt.Start(t, virt.Debian12, 2)
 	alpha, beta := h.Node(0), h.Node(1)
+	booted.Together(t, h.Nodes(), "o2cb_ctl libvirt disable")
 	g := h.NewGuest(t, "vm1")
 	g.Define(t, alpha, beta)
 	alpha.MustRun("virsh", "start", g.Name)

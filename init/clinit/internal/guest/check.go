@@ -137,6 +137,14 @@ func unshared(locks guestlock.Host, d guestlock.Domain) *mistake {
 	return nil
 }
 
+// withoutLibvirt reports a host without libvirt. Such a host has the hook too.
+func withoutLibvirt() *mistake {
+	if _, err := exec.LookPath("virsh"); err == nil {
+		return nil
+	}
+	return &mistake{"virsh is missing", "a host with libvirt", "install the packages of libvirt, as on the other hosts"}
+}
+
 // Check compares the guests that a node may run with their definitions, and with the machine whose files are below root.
 func Check(root, node string, table *cltab.Table) (findings conf.Findings) {
 	locks := guestlock.New(root)
@@ -199,6 +207,9 @@ func Check(root, node string, table *cltab.Table) (findings conf.Findings) {
 		}
 		if _, runs := locks.Process(l.Group); runs {
 			report(cluster.SeverityWarning, snapshots(root, l.Group))
+		}
+		if m := withoutLibvirt(); m != nil && root == "/" {
+			lacks(lack{*m, "virsh"})
 		}
 		if !warned {
 			warned = true

@@ -38,6 +38,9 @@ func (h host) definition(name, file string) error {
 	if wrong != nil {
 		return wrong
 	}
+	if m := withoutLibvirt(); m != nil {
+		return m
+	}
 	// Leave this error to boot, which explains a missing image better than unshared does.
 	if unsafeBoot(b, file, true) != nil {
 		return nil

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"os/exec"
 	"sync"
 	"time"
 
@@ -21,6 +22,7 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/child"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/front"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/guesthook"
 )
 
 // This file has the hidden verbs that the scripts of the packages run.
@@ -29,7 +31,7 @@ import (
 const installTimeout = 10 * time.Second
 
 // newAfterInstall returns the verb that gives a running node what a boot with this package would give it.
-// It also hides the secrets that an earlier version has left readable.
+// It also installs the hook of libvirt, and hides the secrets that an earlier version has left readable.
 func newAfterInstall(env *front.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:     "after-install",
@@ -39,12 +41,51 @@ func newAfterInstall(env *front.Env) *cobra.Command {
 		PreRunE: func(*cobra.Command, []string) error { return env.RefuseRoot() },
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			hideErr := build.HideSecrets(cmd.Context(), "/")
+			installHook(cmd.Context(), env)
 			if !isRunningSystem() {
 				return hideErr
 			}
 			return errors.Join(hideErr, loadIfOnline(cmd.Context(), env), addBarriers(cmd.Context(), env))
 		},
 	}
+}
+
+// installHook only warns of a failure, so that the rest of the installation continues.
+func installHook(ctx context.Context, env *front.Env) {
+	host := guesthook.New(env.Root)
+	program, err := ownPath()
+	if err == nil {
+		err = host.Install(program)
+	}
+	if err == nil && isRunningSystem() {
+		err = host.Activate(ctx, program)
+	}
+	if err != nil {
+		cli.Printf(env.Std.Err, "o2cb: warning: libvirt may start a guest on two hosts: %v; to try again: o2cb_ctl libvirt enable\n", err)
+	}
+}
+
+// removeHook only warns of a failure, because a hook without its program allows every start.
+func removeHook(ctx context.Context, env *front.Env) {
+	program, err := ownPath()
+	hasGuests := false
+	if err == nil {
+		hasGuests, err = guesthook.New(env.Root).Uninstall(ctx, program)
+	}
+	if err != nil {
+		cli.Printf(env.Std.Err, "o2cb: warning: remove the hook of libvirt: %v\n", err)
+	}
+	if hasGuests {
+		cli.Printf(env.Std.Err, "o2cb: libvirt on this host can now start a guest that runs on another host, which corrupts its disks\n")
+	}
+}
+
+// ownPath is like os.Executable, but also works in a chroot without /proc.
+func ownPath() (string, error) {
+	if path, err := os.Executable(); err == nil {
+		return path, nil
+	}
+	return exec.LookPath(os.Args[0])
 }
 
 // isRunningSystem is false in a chroot, whose installation must not change the kernel of its host.
@@ -101,14 +142,16 @@ func addBarriers(ctx context.Context, env *front.Env) error {
 	return nil
 }
 
-// newBeforeRemoval returns the verb that leaves a node what it needs with ocfs2-tools alone.
+// newBeforeRemoval returns the verb that leaves a node what it needs with ocfs2-tools alone, and removes the
+// hook of libvirt.
 func newBeforeRemoval(env *front.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:    "before-removal",
 		Short:  "Write the kernel's parameters to a file for ocfs2-tools (run by the packages)",
 		Hidden: true,
 		Args:   cobra.NoArgs,
-		RunE: func(*cobra.Command, []string) error {
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			removeHook(cmd.Context(), env)
 			if info, err := os.Stat(env.Path(libo2cb.DefaultConfig)); err != nil || info.Size() == 0 {
 				return nil // this machine is not a node
 			}
