@@ -24,7 +24,7 @@ const sample = `<?xml version="1.0" encoding="UTF-16"?>
     </disk>
     <disk type='volume'><driver cache='none'/><source pool='p' volume='v'/></disk>
     <disk device='cdrom'><source file='/v/iso'/></disk>
-    <disk><source file='/v/shared'/><shareable/></disk>
+    <disk><driver cache='none' io='native'/><source file='/v/shared'/><shareable/></disk>
     <disk type='block'><source dev='/dev/sdb'/></disk>
   </devices>
 </domain>
@@ -33,7 +33,7 @@ const sample = `<?xml version="1.0" encoding="UTF-16"?>
 func TestParseDomainAsPeopleSaveIt(t *testing.T) {
 	want := Domain{"vm ü", "11111111-2222-4333-8444-aaaaaaaaaaaa",
 		[]Image{{File: "/v/top"}, {File: "/v/data"}, {File: "/v/copy"}, {Pool: "p", Volume: "v"}}, []Image{{File: "/v/middle"}, {File: "/v/base"}},
-		[]Image{{Pool: "p", Volume: "v"}}, nil}
+		[]Image{{Pool: "p", Volume: "v"}, {File: "/v/shared"}}, []Image{{File: "/v/shared"}}, nil}
 	random := rand.New(rand.NewPCG(1, 2))
 	for range 100 {
 		text := strings.ReplaceAll(sample, "\n", []string{"\n", "\r\n", " \t\n\n"}[random.IntN(3)])

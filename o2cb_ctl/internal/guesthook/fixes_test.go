@@ -44,14 +44,13 @@ func TestFixes(t *testing.T) {
 			h.alpha.enable()
 		}, "stop one of them", func(h hosts) { h.beta.stop(h.guest(2, h.disk("a"))) }},
 		"thin image": {func(h hosts) {
-			if h.must(os.Truncate(h.image("a"), 1<<20)); !hasHole(h.image("a")) {
-				h.Skip("the file system of the temporary directory does not report holes")
-			}
+			h.thin("a")
 			both(h)
-			h.must(h.alpha.start(h.guest(1, h.disk("a", "<driver cache='none'/>"))))
-		}, "set cache='writeback'", func(h hosts) {
+			h.alpha.receive(h.guest(1, h.disk("a", native)))
+		}, "shut the guests down", func(h hosts) {
 			h.alpha.stop(h.vm)
-			h.must(h.alpha.start(h.guest(1, h.disk("a", "<driver cache='writeback'/>"))))
+			h.alpha.refuses(h.guest(1, h.disk("a", native)), "set io='threads'")
+			h.must(h.alpha.start(h.guest(1, h.disk("a", threads))))
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {

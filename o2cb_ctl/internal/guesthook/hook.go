@@ -78,8 +78,15 @@ type call struct {
 // onMigrate marks the XML of an incoming migration with a ticket, if the guest has images on OCFS2.
 func (h Host) onMigrate(_ context.Context, c call) error {
 	images, err := h.Shared(c.Domain)
-	if err != nil || len(images) == 0 {
+	if err != nil {
 		return err
+	}
+	if len(images) == 0 {
+		// libvirt may still create images on a volume, and copy the disks into them.
+		if len(c.Direct) > 0 {
+			_ = h.mark(c.UUID, copyMark) // an error must not refuse a guest on local disks
+		}
+		return nil
 	}
 	marked, err := h.issueTicket(c.Domain, c.XML)
 	if err == nil {
@@ -155,13 +162,40 @@ func (h Host) adopt(ctx context.Context, d guestlock.Domain) error {
 func (h Host) onRelease(ctx context.Context, c call) error {
 	// Drop the mark of a restore that has not happened: libvirt also calls "restore" for a guest that runs here,
 	// and then fails.
-	h.takeRestore(c.UUID)
+	h.takeMark(c.UUID, restoreMark)
+	h.takeMark(c.UUID, copyMark)
 	if h.hasKeeper(c.UUID) {
 		_ = smallfile.Write(h.statePath(c.UUID, ".xml"), c.XML, 0o600) // without it, the last record stays
 	}
 	ctx, cancel := context.WithTimeout(ctx, shortLimit)
 	defer cancel()
 	return h.stopKeeper(ctx, c.UUID, cmdRelease)
+}
+
+// A mark is an empty file with which one call tells the next calls what kind of start follows.
+const (
+	restoreMark = ".restore" // from saved memory
+	copyMark    = ".copy"    // an incoming migration that has no ticket, because it has no image to lock yet
+)
+
+func (h Host) mark(uuid, mark string) error {
+	if _, err := smallfile.MakeDirectory(h.path(stateDir)); err != nil {
+		return err
+	}
+	return smallfile.Write(h.statePath(uuid, mark), nil, 0o600)
+}
+
+// hasMark ignores an old mark, because a start can fail without any further call.
+func (h Host) hasMark(uuid, mark string) bool {
+	info, err := os.Stat(h.statePath(uuid, mark))
+	return err == nil && time.Since(info.ModTime()) <= ticketLife
+}
+
+// takeMark is like hasMark, but also removes the mark.
+func (h Host) takeMark(uuid, mark string) bool {
+	found := h.hasMark(uuid, mark)
+	_ = os.Remove(h.statePath(uuid, mark))
+	return found
 }
 
 // libvirt does not tell the call "prepare" whether it is for a start or for an incoming migration.

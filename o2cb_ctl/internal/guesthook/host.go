@@ -111,7 +111,7 @@ func create(v guestlock.Volume, parts ...string) (*os.File, error) {
 //   - UUID.fifo carries the commands for its keeper.
 //   - UUID.json is the keeper's report.
 //   - UUID.ticket has the ticket of an incoming migration: see hook.go.
-//   - UUID.restore marks a start that restores saved memory: see saved.go.
+//   - UUID.restore and UUID.copy mark the kind of the next start: see hook.go.
 //   - UUID.xml is the guest's XML after its QEMU has exited, with its final disks.
 const stateDir = "run/o2cb-libvirt"
 

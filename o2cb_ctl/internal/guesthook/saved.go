@@ -17,7 +17,6 @@ import (
 
 	"github.com/o2cb-go/o2cb/internal/libvirt/guestlock"
 	"github.com/o2cb-go/o2cb/internal/procfs"
-	"github.com/o2cb-go/o2cb/internal/smallfile"
 )
 
 // This file handles starts from saved memory. The memory of a guest contains caches of its disks, so it is safe to
@@ -32,21 +31,10 @@ func (h Host) managedSave(name string) string {
 // no such call for "virsh create", which ignores a managed save, or when it reverts both memory and
 // disks to a snapshot.
 func (h Host) onRestore(_ context.Context, c call) error {
-	if images, err := h.Shared(c.Domain); err != nil || len(images) == 0 {
+	if images, err := h.Locate(slices.Concat(c.Writable, c.Direct)); err != nil || len(images) == 0 {
 		return err
 	}
-	if _, err := smallfile.MakeDirectory(h.path(stateDir)); err != nil {
-		return err
-	}
-	return smallfile.Write(h.statePath(c.UUID, ".restore"), nil, 0o600)
-}
-
-// takeRestore reports whether "restore" was called for this start, and removes the record of that call.
-func (h Host) takeRestore(uuid string) bool {
-	path := h.statePath(uuid, ".restore")
-	info, err := os.Stat(path)
-	_ = os.Remove(path)
-	return err == nil && time.Since(info.ModTime()) <= ticketLife // a restore can fail without any further call
+	return h.mark(c.UUID, restoreMark)
 }
 
 // refuseStaleMemory fails if libvirt is restoring memory that was saved before the guest's last

@@ -21,7 +21,7 @@ func TestLibvirtGuide(t *testing.T) {
 	h := virt.Machines(t, virt.Debian12, 2)
 	booted.Init(t, h.Nodes(), h.Disk(0))
 	alpha, beta := h.Node(0), h.Node(1)
-	g := h.NewGuest(t, "vm1")
+	g := h.NewGuest(t, "vm1", "cache='writeback'", "cache='none'")
 	g.Define(t, alpha)
 	base, backedUp := g.Image, 0
 	p := booted.Read(t, page, map[string][]*lab.Node{"on every node": h.Nodes(), "on alpha": {alpha}, "on beta": {beta}}, "vda", "hda")
@@ -34,6 +34,7 @@ func TestLibvirtGuide(t *testing.T) {
 			g.AwaitWrites(t, alpha)
 			typeRefusedStart(t, alpha)
 			beta.MustShell(failingProgram)
+			beta.MustShell("lsattr " + g.Image + " | grep '^-*S'")
 		case strings.Contains(b.Text, "virsh migrate"):
 			g.AwaitWrites(t, beta)
 		case strings.Contains(b.Text, "clinit add"):
@@ -43,8 +44,10 @@ func TestLibvirtGuide(t *testing.T) {
 		case strings.Contains(b.Text, "backup-begin"):
 			alpha.MustShell(snapshot + "top")
 			g.AwaitWrites(t, alpha)
+			beta.MustShell(`sed -i "s/cache='none'/& io='native'/" /etc/clinit/vm1.xml && clbuild`)
 			alpha.MustShell("clinit --wait vm1 stop && clinit --wait move vm1 beta && clinit --wait vm1 run")
 			g.AwaitWrites(t, beta)
+			beta.MustShell(`virsh dumpxml vm1 | grep "io='threads'"`)
 			alpha.MustShell("clinit --wait vm1 stop")
 			g.Image = virt.Volume + "/vm1.top"
 			g.Verify(t, beta)

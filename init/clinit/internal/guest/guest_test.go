@@ -205,3 +205,35 @@ func TestRefusedBootHidesOnlyImages(t *testing.T) {
 	table, _ := cltab.Parse("cltab", ":::guest:vm1="+root+"/vm1.xml\n")
 	wantFindings(t, Check(root, "alpha", table), "could lose data", "/no/qemu", "no libvirt hook")
 }
+
+func TestBootAvoidsAsynchronousIO(t *testing.T) {
+	root := t.TempDir()
+	var stat unix.Stat_t
+	if err := unix.Stat(root, &stat); err != nil {
+		t.Fatal(err)
+	}
+	device := uint64(stat.Dev)
+	disk := func(file, io string) string {
+		return "<disk type='file'><driver cache='none' io='" + io + "'/><source file='" + file + "'/><target dev='" + filepath.Base(file) + "'/></disk>"
+	}
+	for name, text := range map[string]string{
+		"proc/self/mountinfo": fmt.Sprintf("30 1 %d:%d / %s rw - ocfs2 /dev/sdb rw\n", unix.Major(device), unix.Minor(device), root),
+		"vm1.xml": "<domain><name>vm1</name><uuid>11111111-2222-4333-8444-555555555555</uuid><devices>" +
+			disk(root+"/vda", "native") + disk(root+"/vdb", "io_uring") + disk("/proc/version", "native") + "</devices></domain>",
+		"vda": "",
+		"vdb": "",
+	} {
+		path := filepath.Join(root, name)
+		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte(text), 0o600)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	doc, err := host{guestlock.New(root)}.boot("vm1", root+"/vm1.xml")
+	var got []string
+	for _, driver := range doc.All("devices/disk/driver") {
+		got = append(got, driver.Attr("io"))
+	}
+	if want := []string{"threads", "threads", "native"}; err != nil || !slices.Equal(got, want) {
+		t.Errorf("%q, %v; want %q", got, err, want)
+	}
+}

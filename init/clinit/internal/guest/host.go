@@ -65,7 +65,33 @@ func (h host) boot(name, file string) (*guestlock.Element, error) {
 	if err := b.Begin(); err != nil {
 		fmt.Println(err) // the record still names the right images
 	}
-	return guestlock.ParseElement(b.XML)
+	doc, err := guestlock.ParseElement(b.XML)
+	if err != nil {
+		return nil, err
+	}
+	return doc, useThreads(h.locks, b.Domain, doc)
+}
+
+// useThreads sets io='threads' for the disks on volumes that use asynchronous direct I/O. With that, OCFS2 loses
+// flushed writes to holes in a power cut, and any image can get holes through a snapshot or a discard.
+func useThreads(locks guestlock.Host, d guestlock.Domain, doc *guestlock.Element) error {
+	for _, disk := range doc.All("devices/disk") {
+		source := disk.First("source")
+		image := guestlock.Image{File: source.Attr("file"), Pool: source.Attr("pool"), Volume: source.Attr("volume")}
+		if !slices.Contains(d.Async, image) {
+			continue
+		}
+		files, err := locks.Locate([]guestlock.Image{image})
+		if err != nil {
+			return err
+		}
+		if driver := disk.First("driver"); len(files) > 0 && driver != nil {
+			fmt.Printf("%s uses io='threads' in place of io='%s', so that a power cut loses no flushed write\n",
+				files[0].Path, driver.Attr("io"))
+			driver.SetAttr("io", "threads")
+		}
+	}
+	return nil
 }
 
 func (h host) holders(name, file string) (others []string, here bool, err error) {
