@@ -27,7 +27,7 @@ func (p *Package) Status() bool {
 		works = true
 		fmt.Fprintf(p.out, "%s is served here, with these exports:\n%s", p.name, table)
 	}
-	if s, list, err := p.load(); err != nil {
+	if s, list, err := p.loadCurrent(); err != nil {
 		p.log(err.Error())
 	} else {
 		p.warn(p.hazards(s, list))

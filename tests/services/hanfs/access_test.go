@@ -19,6 +19,22 @@ func TestAccess(t *testing.T) {
 		t.Log("NAMESPACE=" + namespace)
 		changeAccess(t, c.Node(0), c.Node(2), "ADDRESS="+address+"\nSTATE=/srv/data/.hanfs\nGRACE=10\nINTERVAL=1\nNAMESPACE="+namespace+"\n")
 	}
+	outdatedExports(t, c.Node(0), c.Node(1))
+}
+
+// outdatedExports: a client that was removed on the serving node only does not regain its access in a move.
+func outdatedExports(t *testing.T, edited, other *lab.Node) {
+	const removed = "192.0.2.7"
+	for _, n := range []*lab.Node{edited, other} {
+		n.WriteFile("/etc/hanfs/nfs.conf", []byte(strings.Replace(settings, "*(", removed+"(rw,fsid=0) 192.0.2.8(", 1)), 0o644)
+	}
+	edited.MustShell("hanfs start nfs && sleep 2 && sed -i 's/" + removed + "([^)]*) //' /etc/hanfs/nfs.conf && hanfs start nfs && hanfs stop nfs")
+	_, advice, _ := strings.Cut(says(t, other, "hanfs start nfs", "has outdated EXPORT lines"), "to use these lines, type ")
+	advice, _, _ = strings.Cut(advice, "\n")
+	if list := other.MustShell("hanfs start nfs && exportfs -s").Stdout; strings.Contains(list, removed) || list == "" {
+		t.Errorf("after the move the exports are %s", list)
+	}
+	other.MustShell("sleep 2 && " + advice + " && hanfs start nfs && exportfs -s | grep " + removed)
 }
 
 func changeAccess(t *testing.T, server, client *lab.Node, others string) {

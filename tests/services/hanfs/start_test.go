@@ -13,7 +13,7 @@ import (
 // nothingLeft fails unless a node has stopped a package completely.
 func nothingLeft(t *testing.T, n *lab.Node, name string) {
 	t.Helper()
-	const look = "cat /proc/fs/nfsd/threads /proc/sys/fs/leases-enable; exportfs -s; pgrep -a -r D,R,S,T 'nfsdcld|rpc.mountd|rpc.statd'; ls -d /run/hanfs/.serving /run/hanfs/"
+	const look = "cat /proc/fs/nfsd/threads /proc/sys/fs/leases-enable; exportfs -s; pgrep -a -r D,R,S,T 'nfsdcld|rpc.mountd|rpc.statd|hanfs-commit|hanfs-sync'; ls -d /run/hanfs/.serving /run/hanfs/"
 	if r := n.Shell(look + name); r.Stdout != "0\n1\n" {
 		t.Errorf("left of %s is %s", name, r.Stdout)
 	}
@@ -27,6 +27,7 @@ func failedStarts(t *testing.T, n *lab.Node) {
 	refused(t, n, "hanfs start --force broken", "broken does not start")
 	nothingLeft(t, n, "broken")
 
+	interruptedStart(t, n)
 	portmapper(n)
 	longGrace(t, n)
 	n.WriteFile("/etc/hanfs/broken.conf", []byte(settings+"NFSV3=yes\n"), 0o644)
@@ -34,6 +35,15 @@ func failedStarts(t *testing.T, n *lab.Node) {
 	refused(t, n, "hanfs start --force broken", "rpc.statd does not work")
 	nothingLeft(t, n, "broken")
 	n.MustRun("rm", "/etc/hanfs/broken.conf")
+}
+
+// interruptedStart: a signal leaves no server behind whose grace period would end without the clients.
+func interruptedStart(t *testing.T, n *lab.Node) {
+	t.Helper()
+	n.WriteFile("/etc/hanfs/broken.conf", []byte(settings), 0o644)
+	wrap(n, "rpc.nfsd", `case "$*" in *-G*) if rm /tmp/interrupt 2>/dev/null; then kill -TERM $PPID; fi ;; esac`)
+	refused(t, n, "touch /tmp/interrupt && hanfs start --force broken", "broken does not start")
+	nothingLeft(t, n, "broken")
 }
 
 // longGrace: the kernel refuses GRACE for NFSv3 locks. They get the longest time that it accepts.
