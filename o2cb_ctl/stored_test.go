@@ -82,6 +82,7 @@ func storedFormats() []storedFormat {
 		{sample: "4b8674f/once", folder: "internal/dlmfs"},
 
 		{sample: "86a7ab5/clients", folder: "init/clnbd/internal/rootport"},
+		{sample: "e3e4808/hanfs-served", folder: "init/hanfs"},
 	}
 }
 

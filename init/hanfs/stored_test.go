@@ -60,3 +60,20 @@ func TestStoredState(t *testing.T) {
 		}
 	}
 }
+
+// TestStoredServed: with another checksum, a removed client would regain its access.
+func TestStoredServed(t *testing.T) {
+	dir := state.Dir(t.TempDir())
+	stored.Unpack(t, "e3e4808/hanfs-served", string(dir))
+	served, err := dir.Served()
+	if err != nil {
+		t.Fatal(err)
+	}
+	before := []settings.Export{{Typed: "/srv/data/home", Clients: []string{"192.0.2.7(rw)", "192.0.2.8(rw)"}}}
+	if _, replaced := served.Replaced[exportsSum(before)]; !replaced {
+		t.Errorf("the old lines are not in %v", served.Replaced)
+	}
+	if got := fmt.Sprint(served.Node, recordedExports(served)); got != "alpha[{2 /srv/data/home /srv/data/home [192.0.2.8(rw)]}]" {
+		t.Errorf("got %s", got)
+	}
+}
