@@ -78,6 +78,16 @@ func TestQuickRebootTogether(t *testing.T) {
 	wantBothVolumes(t, mounts, survivor, victim)
 }
 
+// TestQuickRebootWithMountAll: mount -a frees the survivor before the dead time is over too.
+func TestQuickRebootWithMountAll(t *testing.T) {
+	rig.Soak(t)
+	survivor, victim := twoVolumes(t, "_netdev")
+	crash(victim)
+	mounts := victim.Start(lab.Command{Args: []string{"mount", "-a"}})
+	survivor.MustRun("timeout", "45", "cat", "/mnt/0/file")
+	wantBothVolumes(t, mounts, survivor, victim)
+}
+
 // TestQuickRebootAfterUnmount: the first volume shows no crash. A pause delays the survivor's verdict.
 func TestQuickRebootAfterUnmount(t *testing.T) {
 	rig.Soak(t)
