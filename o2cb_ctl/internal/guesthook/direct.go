@@ -83,6 +83,12 @@ func (h Host) thinDirect(d guestlock.Domain) (paths []string) {
 	return paths
 }
 
+// thinAsync returns those of them for which syncDirect does not help.
+func (h Host) thinAsync(d guestlock.Domain) []string {
+	d.Direct = d.Async
+	return h.thinDirect(d)
+}
+
 // prepareDirect calls syncDirect before QEMU starts, and fails if a guest that boots could still lose flushed writes.
 // It refuses no guest that arrives with its memory, because an edit of the definition would not change its settings.
 func (h Host) prepareDirect(d guestlock.Domain, boots bool) error {
@@ -98,8 +104,11 @@ func (h Host) prepareDirect(d guestlock.Domain, boots bool) error {
 	if failed != nil {
 		cause, edit = failed.Error(), "cache='writeback' and io='threads'"
 	}
-	return fmt.Errorf("a power cut would lose flushed writes to %s, because %s: set %s in the <driver> of that disk, as with: virsh edit %s",
-		strings.Join(thin, " and "), cause, edit, shellword.Quote(d.Name))
+	return fmt.Errorf("a power cut would lose flushed writes to %s, because %s: %s", strings.Join(thin, " and "), cause, driverEdit(d, edit))
+}
+
+func driverEdit(d guestlock.Domain, attributes string) string {
+	return "set " + attributes + " in the <driver> of that disk, as with: virsh edit " + shellword.Quote(d.Name)
 }
 
 // hasHole also counts space from fallocate that was never written, because OCFS2 reports it as a hole.

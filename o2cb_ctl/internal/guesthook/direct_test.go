@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/o2cb-go/o2cb/libo2cb/doctor"
 )
 
 const (
@@ -88,4 +90,21 @@ func TestAsynchronousIOIsRefusedOnlyAtBoot(t *testing.T) {
 	w.must(err)
 	w.thin("copy")
 	w.must(alpha.start(g))
+}
+
+func TestRefusalIsAnnounced(t *testing.T) {
+	w := newWorld(t)
+	w.thin("a")
+	alpha := w.machine("alpha")
+	alpha.enable()
+	for driver, want := range map[string]bool{native: true, threads: false} {
+		g := w.guest(1, w.disk("a", driver))
+		w.write(alpha.path("etc/libvirt/qemu", g.name+".xml"), g.xml())
+		s, err := alpha.Survey(t.Context())
+		w.must(err)
+		isEdit := func(r doctor.Result) bool { return strings.HasSuffix(r.Fix, "virsh edit "+g.name) }
+		if results := s.findings(nil); slices.ContainsFunc(results, isEdit) != want {
+			t.Errorf("%s: %+v", driver, results)
+		}
+	}
 }

@@ -51,6 +51,9 @@ func (h Host) Hook(ctx context.Context, operation string, in io.Reader, out io.W
 	if !known {
 		return nil
 	}
+	if h.root == "/" && os.Geteuid() != 0 {
+		return nil // libvirt also runs the hook for qemu:///session, whose user cannot take our locks
+	}
 	text, err := io.ReadAll(in)
 	if err != nil {
 		return undecided(err)

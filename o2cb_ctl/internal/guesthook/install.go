@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/internal/libvirt/guestlock"
+	"github.com/o2cb-go/o2cb/internal/lsm"
 	"github.com/o2cb-go/o2cb/internal/patience"
 )
 
@@ -19,10 +20,22 @@ import (
 // packageLimit is how long they wait for the volumes, and for the locks of one guest.
 const packageLimit = 10 * time.Second
 
+// wantsHook reports whether an installation may write the hook.
+//
+// If SELinux keeps libvirt from running a hook, libvirt refuses every guest, and its restart kills those that run. Some
+// policies do that. So the first hook on such a host needs "libvirt enable", which doctor advises.
+func (h Host) wantsHook() bool {
+	if h.disabled() {
+		return false
+	}
+	old, _ := h.readScript()
+	return old != nil || lsm.KernelLabel(h.root) == ""
+}
+
 // Install writes the hook, unless the administrator has disabled it. It does so even if libvirt is missing, because
 // libvirt may be installed later. [Host.Activate] must follow on a running system.
 func (h Host) Install(program string) error {
-	if h.disabled() {
+	if !h.wantsHook() {
 		return nil
 	}
 	old, err := h.readScript()
@@ -35,7 +48,7 @@ func (h Host) Install(program string) error {
 // Activate makes libvirt load the hook, and protects the running guests, unless the administrator has disabled the
 // hook. It stops no guest, and continues after an error.
 func (h Host) Activate(ctx context.Context, program string) (failed error) {
-	if h.disabled() {
+	if !h.wantsHook() {
 		return nil
 	}
 	limited, cancel := context.WithTimeout(ctx, packageLimit)

@@ -50,6 +50,21 @@ func TestDisableLasts(t *testing.T) {
 	}
 }
 
+func TestSELinuxGetsNoNewHook(t *testing.T) {
+	w := newWorld(t)
+	alpha := w.machine("alpha")
+	w.write(alpha.path("proc/self/attr/current"), "system_u:system_r:rpm_script_t:s0")
+	w.must(alpha.Install(reexec.Program))
+	w.must(alpha.Activate(t.Context(), reexec.Program))
+	if alpha.Enabled() {
+		t.Error("the installation has written a hook that libvirt may be unable to run")
+	}
+	alpha.enable()
+	if !alpha.wantsHook() {
+		t.Error("an upgrade would not renew the hook")
+	}
+}
+
 func TestUninstall(t *testing.T) {
 	w := newWorld(t)
 	alpha, beta, g := w.machine("alpha"), w.machine("beta"), w.guest(1, w.disk("a"))
@@ -98,11 +113,11 @@ func TestRecordsEndWithTheUpgrade(t *testing.T) {
 
 func TestImagesAreHidden(t *testing.T) {
 	w := newWorld(t)
-	modes := map[string][2]os.FileMode{"new": {0o644, 0o600}, "group": {0o664, 0o660}, "iso": {0o644, 0o644}}
+	modes := map[string][2]os.FileMode{"new": {0o644, 0o600}, "group": {0o664, 0o660}, "backup": {0o640, 0o640}, "iso": {0o644, 0o644}}
 	for name, mode := range modes {
 		w.must(os.Chmod(w.image(name), mode[0]))
 	}
-	w.must(w.machine("alpha").start(w.guest(1, w.disk("new"), w.disk("group"), w.disk("iso", "<readonly/>"))))
+	w.must(w.machine("alpha").start(w.guest(1, w.disk("new"), w.disk("group"), w.disk("backup"), w.disk("iso", "<readonly/>"))))
 	for name, mode := range modes {
 		if info, err := os.Stat(w.image(name)); err != nil || info.Mode() != mode[1] {
 			t.Errorf("%s: %v, %v", name, info.Mode(), err)

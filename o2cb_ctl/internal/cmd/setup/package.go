@@ -7,6 +7,7 @@ import (
 	"errors"
 	"os"
 	"os/exec"
+	"strings"
 	"sync"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 	"github.com/o2cb-go/o2cb/internal/shellword"
 	"github.com/o2cb-go/o2cb/internal/sysctl"
 	"github.com/o2cb-go/o2cb/libo2cb"
+	"github.com/o2cb-go/o2cb/libo2cb/doctor"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 	"github.com/o2cb-go/o2cb/libo2cb/stack"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/barrier"
@@ -62,6 +64,15 @@ func installHook(ctx context.Context, env *front.Env) {
 	}
 	if err != nil {
 		cli.Printf(env.Std.Err, "o2cb: warning: libvirt may start a guest on two hosts: %v; to try again: o2cb_ctl libvirt enable\n", err)
+	}
+	if !isRunningSystem() {
+		return
+	}
+	// Otherwise a guest that the hook now refuses would be noticed only at its next boot.
+	for _, r := range host.Examine(ctx, nil) {
+		if r.State == doctor.Warning || r.State == doctor.Error {
+			cli.Printf(env.Std.Err, "o2cb: warning: %s\n", strings.TrimSuffix(r.Found+"; fix: "+r.Fix, "; fix: "))
+		}
 	}
 }
 
