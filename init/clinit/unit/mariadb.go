@@ -35,7 +35,7 @@ func takesMariaDBOptions(u unitfile.Unit) bool {
 // the value that systemd has computed at this start. systemd reads the last environment file last, and again for each
 // command. The file of the previous start is removed first, because it would hide a new value.
 func mariaDBDropIn() string {
-	file := filepath.Join(runfiles.SystemDir, "%n.env")
+	file := filepath.Join(filepath.Dir(runfiles.SystemDir), "%n.env") // a daemon that starts removes unknown files from SystemDir
 	quote := strings.NewReplacer(`\`, `\\`, `"`, `\"`, "%", "%%", "$", "$$")
 	return "[Service]\n# With direct I/O, a power cut would lose committed transactions. See UNITS in cltab(5).\n" +
 		"ExecStartPre=+/bin/rm -f " + file + "\n" +
