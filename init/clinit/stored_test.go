@@ -5,6 +5,7 @@ package clinit
 import (
 	"encoding/json"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -41,8 +42,9 @@ func TestStoredState(t *testing.T) {
 
 			// The line of web works now, so only the stored failure can keep it away.
 			table := strings.Replace(s.Table, ":wait:false", ":wait:true", 1)
+			replace := append(earlyTimes(text), "BOOT", member.BootID(), ":wait:false", ":wait:true")
 			node := nodesWith(t, filepath.Join(t.TempDir(), "dlm"), 1, table, func(c *Config) {
-				stored.Unpack(t, sample, c.Dir, "BOOT", member.BootID(), ":wait:false", ":wait:true")
+				stored.Unpack(t, sample, c.Dir, replace...)
 				if level, err := member.StoredLevel(filepath.Join(c.Dir, "wishes"), "db"); level != "more" {
 					t.Errorf("the requested level of db is %q: %v", level, err)
 				}
@@ -58,6 +60,15 @@ func TestStoredState(t *testing.T) {
 			eventually(t, "web runs once it is cleared", node.runsAt("run"))
 		})
 	}
+}
+
+// earlyTimes returns the replacements that move the times of a state to the first second of the boot. Otherwise they
+// are in the future on a machine that has just started.
+func earlyTimes(state string) (replace []string) {
+	for _, nanoseconds := range regexp.MustCompile(`"(Failures|Left|Told|WorksSince)":\[?\d{12}\b`).FindAllString(state, -1) {
+		replace = append(replace, nanoseconds, nanoseconds[:len(nanoseconds)-3])
+	}
+	return replace
 }
 
 // checkKept fails for each value of a JSON document that a second one lacks. Zero values may be omitted.
