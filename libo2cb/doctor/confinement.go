@@ -4,7 +4,6 @@ package doctor
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 
@@ -49,19 +48,14 @@ func (e *examination) confinement(ctx context.Context) []Result {
 			})
 		}
 	}
-	if profile := lsm.CheckLsblk(ctx, e.root); profile != nil {
+	if denial := lsm.CheckAppArmor(ctx, e.root); denial != nil {
 		results = append(results, Result{
 			Check: "kernel",
 			State: Warning,
-			Code:  "apparmor-lsblk",
-			Found: lsm.LsblkProblem,
-			Fix:   profile.Fix(),
+			Code:  "apparmor-denies-tcp",
+			Found: denial.Problem(),
+			Fix:   denial.Fix(),
 		})
-	}
-	// This is no warning, because Debian enforces some profiles by default, and their rules cannot be read from the kernel.
-	if count := len(lsm.EnforcedProfiles(e.root)); count > 0 {
-		results = append(results, passed("kernel", fmt.Sprintf("AppArmor enforces profiles (%d). If one denies TCP, "+
-			"its program can crash this node by using a volume: see AppArmor in security.md", count)))
 	}
 	return results
 }

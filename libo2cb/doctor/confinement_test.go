@@ -6,20 +6,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/o2cb-go/o2cb/internal/fixture"
 	"github.com/o2cb-go/o2cb/libo2cb"
 )
-
-// TestAppArmorIsNoWarning: Debian enforces profiles by default.
-func TestAppArmorIsNoWarning(t *testing.T) {
-	e := &examination{root: t.TempDir()}
-	for profiles, want := range map[string]int{"shop (complain)\n": 0, "shop (enforce)\n": 1} {
-		fixture.Write(t, e.root, map[string]string{"sys/kernel/security/apparmor/profiles": profiles})
-		if results := e.confinement(t.Context()); len(results) != want || Worst(results) != OK {
-			t.Errorf("%q: %+v", profiles, results)
-		}
-	}
-}
 
 // TestSocketLabel: only the fault that a reboot ends reaches the verdict.
 func TestSocketLabel(t *testing.T) {

@@ -128,11 +128,6 @@ func (c *convergence) converge(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// Leave the AppArmor profiles of lsblk out of the plan in two cases. After an addition, grow has handled them.
-	// With absent nodes any step is refused, and a run on only some of the nodes must still pass.
-	if len(added) > 0 || len(c.r.absent) > 0 {
-		p.lsblk = nil
-	}
 	c.reportSettings(slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool { return slices.Contains(p.join, n) }))
 	if len(added) == 0 {
 		c.outcome.Diffs = c.differences(p.config)

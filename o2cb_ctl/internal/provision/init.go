@@ -128,6 +128,7 @@ func (s *session) perform(ctx context.Context, p plan, nodes []*node) error {
 		if err == nil && !p.watchdogDeclined {
 			s.adviseWatchdog(p.fencing, nodes)
 		}
+		s.offerAppArmorRule(nodes)
 		return err
 	})
 }

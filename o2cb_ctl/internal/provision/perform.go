@@ -21,9 +21,6 @@ func (p plan) run(ctx context.Context, s *session, nodes []*node) error {
 	if err := s.prepare(ctx, p.prepare...); err != nil {
 		return err
 	}
-	if err := s.allowLsblk(ctx, p.lsblk); err != nil {
-		return err
-	}
 	if err := p.setFencing(ctx, s.r); err != nil {
 		return err
 	}

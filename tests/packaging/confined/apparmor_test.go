@@ -23,14 +23,14 @@ func TestAppArmor(t *testing.T) {
 	s.run(s.beta, `echo 'profile lab { file,
 			include if exists <local/lab>
 		}' >/etc/apparmor.d/lab
-		echo 'network inet stream,' >>/etc/apparmor.d/local/lab; apparmor_parser -r /etc/apparmor.d/lab
-		o2cb_ctl doctor | grep AppArmor`)
+		echo 'network inet stream,' >>/etc/apparmor.d/local/lab; apparmor_parser -r /etc/apparmor.d/lab`)
 	if after := s.run(s.beta, results); after != before {
 		t.Errorf("a profile has changed the results from %q to %q", before, after)
 	}
 	s.want(s.beta, "aa-exec -p lab cat /srv/data/first", 0, "^text\n$")
 
 	s.run(s.beta, "rm /etc/apparmor.d/local/lab; apparmor_parser -r /etc/apparmor.d/lab; sysctl kernel.panic_on_oops=1")
+	s.run(s.beta, "o2cb_ctl doctor | grep 'profile denies TCP: lab'")
 	s.beta.ExpectOff()
 	if r, err := s.beta.Exec(t.Context(), lab.Command{Args: []string{"aa-exec", "-p", "lab", "cat", "/srv/data/second"}}); err == nil {
 		t.Fatalf("this kernel survives, so fault 22 in docs/kernel-faults.md is outdated: %+v", r)

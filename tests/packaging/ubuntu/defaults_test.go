@@ -11,7 +11,8 @@ import (
 // TestDefaults: a user with sudo sets up a cluster and edits its table. Neither lsblk nor netplan harms it.
 func TestDefaults(t *testing.T) {
 	s := newSite(t, 2, install)
-	s.init(`alpha, beta: add "network \(send\) inet stream," to /etc/apparmor.d/local/lsblk`)
+	s.init()
+	s.wantNoDenial(s.beta)
 	s.lsblkWorks(s.alpha, s.beta)
 
 	s.addServices()

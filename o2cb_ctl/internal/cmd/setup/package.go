@@ -20,6 +20,7 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/doctor"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 	"github.com/o2cb-go/o2cb/libo2cb/stack"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/apparmor"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/barrier"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/child"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
@@ -33,7 +34,7 @@ import (
 const installTimeout = 10 * time.Second
 
 // newAfterInstall returns the verb that gives a running node what a boot with this package would give it.
-// It also installs the hook of libvirt, and hides the secrets that an earlier version has left readable.
+// It also installs the hook of libvirt and the rule for AppArmor, and hides the secrets that an earlier version has left readable.
 func newAfterInstall(env *front.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:     "after-install",
@@ -44,11 +45,35 @@ func newAfterInstall(env *front.Env) *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			hideErr := build.HideSecrets(cmd.Context(), "/")
 			installHook(cmd.Context(), env)
+			installAppArmorRule(cmd.Context(), env)
 			if !isRunningSystem() {
 				return hideErr
 			}
 			return errors.Join(hideErr, loadIfOnline(cmd.Context(), env), addBarriers(cmd.Context(), env))
 		},
+	}
+}
+
+// newAfterAppArmor returns the verb that adapts the rule to a new parser or a new profile.
+func newAfterAppArmor(env *front.Env) *cobra.Command {
+	return &cobra.Command{
+		Use:     "after-apparmor",
+		Short:   "Allow lock requests in the profiles of AppArmor (run by the packages)",
+		Hidden:  true,
+		Args:    cobra.NoArgs,
+		PreRunE: func(*cobra.Command, []string) error { return env.RefuseRoot() },
+		Run:     func(cmd *cobra.Command, _ []string) { installAppArmorRule(cmd.Context(), env) },
+	}
+}
+
+// installAppArmorRule only warns of a failure, so that the rest of the installation continues.
+func installAppArmorRule(ctx context.Context, env *front.Env) {
+	reload := apparmor.Reload
+	if !isRunningSystem() {
+		reload = func(context.Context) error { return nil }
+	}
+	if err := apparmor.Install(ctx, "/", reload); err != nil {
+		cli.Printf(env.Std.Err, "o2cb: warning: the rule for AppArmor was not added: %v; correct that, and type: o2cb_ctl doctor\n", err)
 	}
 }
 

@@ -34,7 +34,7 @@ func Verbs(env *front.Env) []*cobra.Command {
 			return env.RefuseRoot()
 		}
 	}
-	return append(verbs, newInstallWarnings(env), newAfterInstall(env), newBeforeRemoval(env))
+	return append(verbs, newInstallWarnings(env), newAfterInstall(env), newAfterAppArmor(env), newBeforeRemoval(env))
 }
 
 // newInstallWarnings returns the hidden verb that the install scripts of the packages run. doctor prints the
@@ -46,13 +46,8 @@ func newInstallWarnings(env *front.Env) *cobra.Command {
 		Hidden: true,
 		Args:   cobra.NoArgs,
 		Run: func(cmd *cobra.Command, _ []string) {
-			if profile := lsm.CheckLsblk(cmd.Context(), env.Root); profile != nil {
-				cli.Printf(env.Std.Err, "o2cb: warning: %s\n", lsm.LsblkProblem)
-				if profile.Repairable() {
-					cli.Printf(env.Std.Err, "o2cb: o2cb_ctl init and node add repair that. If you use neither, %s\n", profile.Fix())
-				} else {
-					cli.Printf(env.Std.Err, "o2cb: to repair that, %s\n", profile.Fix())
-				}
+			if denial := lsm.CheckAppArmor(cmd.Context(), env.Root); denial != nil {
+				cli.Printf(env.Std.Err, "o2cb: warning: %s\no2cb: %s\n", denial.Problem(), denial.Fix())
 			}
 		},
 	}

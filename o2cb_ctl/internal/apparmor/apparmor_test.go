@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package apparmor
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/o2cb-go/o2cb/internal/fixture"
+	"github.com/o2cb-go/o2cb/internal/lsm"
+)
+
+// The tests in tests/packaging/ubuntu use the real parsers and kernels.
+func TestInstall(t *testing.T) {
+	const (
+		narrow = lsm.SendRule + comment + "\n"
+		wide   = lsm.TCPRule + comment + "\n"
+		chosen = lsm.TCPRule + "\n"
+		own    = "/opt/man/** r,\n"
+	)
+	type files struct{ shared, local string }
+	for name, c := range map[string]struct {
+		rule          string
+		before, after files
+		noMan, fails  bool
+		reloads       int
+	}{
+		"new parser":            {rule: lsm.SendRule, before: files{local: own}, after: files{narrow, own}, reloads: 1},
+		"new parser, again":     {rule: lsm.SendRule, before: files{narrow, own}, after: files{narrow, own}},
+		"old parser":            {rule: lsm.TCPRule, before: files{local: "# no line break"}, after: files{local: "# no line break\n" + wide}, reloads: 1},
+		"old parser, again":     {rule: lsm.TCPRule, before: files{local: wide + own}, after: files{local: wide + own}},
+		"old parser, no man":    {rule: lsm.TCPRule, noMan: true},
+		"the chosen rule stays": {rule: lsm.TCPRule, before: files{chosen, wide}, after: files{chosen, wide}},
+		"upgraded parser":       {rule: lsm.SendRule, before: files{chosen, wide + own}, after: files{narrow, own}, reloads: 1},
+		"downgraded parser":     {rule: lsm.TCPRule, before: files{narrow, own}, after: files{local: own + wide}, reloads: 1},
+		"failed reload":         {rule: lsm.SendRule, fails: true, before: files{local: own}, after: files{local: own}, reloads: 2},
+		"failed upgrade":        {rule: lsm.SendRule, fails: true, before: files{chosen, wide}, after: files{chosen, wide}, reloads: 2},
+		"failed downgrade":      {rule: lsm.TCPRule, fails: true, before: files{narrow, own}, after: files{local: own}, reloads: 2},
+	} {
+		root := t.TempDir()
+		fixture.FileIn(t, root, manLocalFile, c.before.local)
+		if c.before.shared != "" {
+			fixture.FileIn(t, root, lsm.RuleFile, c.before.shared)
+		}
+		if !c.noMan {
+			fixture.FileIn(t, root, manProfile, "")
+		}
+		reloads := 0
+		err := install(t.Context(), root, c.rule, func(context.Context) error {
+			reloads++
+			if c.fails {
+				return errors.New("a profile does not load")
+			}
+			return nil
+		})
+		shared, sharedErr := os.ReadFile(filepath.Join(root, lsm.RuleFile))
+		local, _ := os.ReadFile(filepath.Join(root, manLocalFile))
+		if got := (files{string(shared), string(local)}); got != c.after || (sharedErr == nil) != (c.after.shared != "") {
+			t.Errorf("%s: the files have %q, want %q", name, got, c.after)
+		}
+		if (err != nil) != c.fails || reloads != c.reloads {
+			t.Errorf("%s: %d reloads, want %d; error: %v", name, reloads, c.reloads, err)
+		}
+	}
+}
+
+func TestInstallWithoutAppArmor(t *testing.T) {
+	root := t.TempDir()
+	err := Install(t.Context(), root, nil)
+	if entries, _ := os.ReadDir(root); err != nil || len(entries) > 0 {
+		t.Errorf("files %v, error %v", entries, err)
+	}
+}
