@@ -9,7 +9,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/init/clinit/group"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/engine"
-	"github.com/o2cb-go/o2cb/internal/localdata"
+	"github.com/o2cb-go/o2cb/init/clinit/localdata"
 )
 
 // A group with data on a local disk lowers the health, because another node would serve other data. That changes no

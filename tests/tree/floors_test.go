@@ -16,7 +16,7 @@ import (
 var floors = map[string][][]string{
 	"o2cb_ctl/internal": {
 		{"cli", "cli/getopt"}, // any program of this binary
-		{"barrier", "copies"},
+		{"apparmor", "barrier", "copies"},
 		{"child", "daemon", "guesthook", "lockfault", "ssh"},
 		{"postmortem", "provision", "shutdown", "supervise", "verdict"}, // logic, which knows no flags
 		{"notify"}, // uses the verdict

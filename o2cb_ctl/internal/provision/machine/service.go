@@ -20,7 +20,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/address"
 	"github.com/o2cb-go/o2cb/init/clinit/build"
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
-	"github.com/o2cb-go/o2cb/internal/localdata"
+	"github.com/o2cb-go/o2cb/init/clinit/localdata"
 	"github.com/o2cb-go/o2cb/internal/pacemaker"
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/internal/problemcode"

@@ -20,8 +20,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
+	"github.com/o2cb-go/o2cb/init/clinit/localdata"
 	"github.com/o2cb-go/o2cb/internal/lazy"
-	"github.com/o2cb-go/o2cb/internal/localdata"
 	"github.com/o2cb-go/o2cb/internal/shellword"
 )
 

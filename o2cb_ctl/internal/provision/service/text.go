@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
-	"github.com/o2cb-go/o2cb/internal/localdata"
+	"github.com/o2cb-go/o2cb/init/clinit/localdata"
 )
 
 // heading is the first line of a new table. It also replaces a table that has lost its last line, because an empty
