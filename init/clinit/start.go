@@ -131,6 +131,7 @@ func (d *daemon) setUpEngine(saved *state) error {
 		Now:        time.Now,
 		Private:    d.private,
 		HideOutput: d.hideOutput,
+		LogFile:    d.logFile,
 		Post:       d.post,
 		Changed:    d.markDirty,
 		Overload:   d.overload,

@@ -37,6 +37,8 @@ type Options struct {
 	Private func() bool
 	// HideOutput gets the output of a "check" or "line" that has failed, and returns the text to show in its place.
 	HideOutput func(group, kind, tag, text string) string
+	// LogFile returns the file for the output of the lines, or "" for the journal. It may be nil.
+	LogFile func() string
 	// Post queues a function for the goroutine that owns the engine. It returns false if that goroutine has ended.
 	Post func(func()) bool
 	// Changed is called in that goroutine when the state of a group has changed.
@@ -52,7 +54,6 @@ type Options struct {
 // Record if Prepare asks for that, and calls Commit.
 type Engine struct {
 	Options
-	logFile       string            // the table's setting "log"; "": the journal
 	groups        []*group.Group    // in the order of the table
 	acts          []act             // the actions that Prepare has collected for Commit
 	pids          map[uint64]int    // main processes by run
@@ -111,7 +112,6 @@ func New(o Options, m Machine, saved Record, table *cltab.Table) *Engine {
 	e := &Engine{
 		Options:      o,
 		machine:      m,
-		logFile:      table.Log,
 		lastID:       saved.Last,
 		byName:       make(map[string]*group.Group),
 		pids:         make(map[uint64]int),
@@ -145,7 +145,6 @@ func (e *Engine) StopsAllProcesses() bool { return e.machine.Complete() }
 // ApplyTable applies a table: it updates the lines of each group, creates new groups, and ends those that the table
 // lacks.
 func (e *Engine) ApplyTable(table *cltab.Table) {
-	e.logFile = table.Log
 	now, names := e.Now(), table.Groups()
 	lines := make(map[string][]cltab.Line, len(names))
 	e.resourceLines, e.cluster = make(map[string][]cltab.Line), make(map[string]bool)

@@ -52,7 +52,10 @@ func (e *Engine) Commit() {
 
 // perform carries out one action.
 func (e *Engine) perform(name string, act group.Act) {
-	j := Job{Act: act, ID: idOf(name, &act.Run), Output: e.logFile}
+	j := Job{Act: act, ID: idOf(name, &act.Run)}
+	if e.LogFile != nil {
+		j.Output = e.LogFile()
+	}
 	if g := e.group(name); g != nil {
 		j.Level = g.Level
 		j.Ending = g.Ending
