@@ -62,10 +62,11 @@ func (d *daemon) initialize(ctx context.Context) error {
 	d.halting = saved.phase() == phaseHalting
 	d.keepsFrozen = saved.Keeps
 
+	d.setUpMember()
 	if err := d.setUpEngine(saved); err != nil {
 		return err
 	}
-	d.setUpCluster(saved)
+	d.setUpPlacement(saved)
 	for _, g := range d.engine.Groups() {
 		d.hook.last[g.Name] = GroupStatus{g.Name, g.Shown, g.State} // the last daemon has already run the hook for it
 	}
@@ -120,6 +121,7 @@ func (d *daemon) setUpEngine(saved *state) error {
 		Sessions:   d.Sessions,
 		Log:        d.Log,
 		Private:    d.private,
+		Timers:     d.member,
 		RecordLost: saved.phase() == phaseLost,
 	}
 	host, err := engine.OpenHost(hostOptions, saved.Record)

@@ -91,7 +91,13 @@ func TestUnusualUnits(t *testing.T) {
 			}
 			booted.Await(t, alpha, "tail -qn 1 /u01/app/data/bill /u01/app/data/report | grep -c "+node+" | grep -x 2")
 		}
+		// The next run is due while the timers are stopped. The other node makes it up before the following one.
+		alpha.MustShell(`clinit --wait stop jobs && clinit --wait drain alpha &&
+			last=$(tail -n 1 /u01/app/data/bill | cut -d ' ' -f 2) &&
+			while [ $(date +%s) -le $((last / 30 * 30 + 30)) ]; do sleep 0.2; done && clinit --wait start jobs`)
+		booted.Await(t, alpha, "tail -qn 1 /u01/app/data/bill /u01/app/data/report | grep -c beta | grep -x 2")
 		alpha.MustRun("clinit", "--wait", "stop", "jobs")
+		alpha.MustRun("clinit", "undrain", "alpha")
 		for _, job := range []string{"bill", "report"} {
 			checkOncePerPeriod(t, job, alpha.MustRun("cat", "/u01/app/data/"+job).Stdout)
 		}
