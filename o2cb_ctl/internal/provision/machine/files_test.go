@@ -79,6 +79,35 @@ func TestCheckPackages(t *testing.T) {
 	}
 }
 
+// TestNewEverywhere: clbuild does not give a disk or an address of a local group to a further node.
+func TestNewEverywhere(t *testing.T) {
+	const (
+		disk    = "db:fs:run,:wait:mount -t ext4 /dev/sdc1 /srv/db\n"
+		server  = "db:a:run,:respawn:sleep 1\n"
+		address = server + ":::address:db=192.0.2.9/24@lo0\n"
+	)
+	for name, c := range map[string]struct {
+		old, table string
+		refused    bool
+	}{
+		"a new disk":          {server, disk + server, true},
+		"a new address":       {server, address, true},
+		"a deleted setting":   {disk + ":::service:db\n", disk, true},
+		"a disk in use":       {disk, "# a comment\n" + disk + server, false},
+		"an address in use":   {address, "# a comment\n" + address, false},
+		"a confirmed disk":    {server, disk + ":::local:db\n", false},
+		"a disk of a service": {server, disk + ":::service:db\n", false},
+	} {
+		f := newFixture(t)
+		f.write("/etc/cltab", c.old)
+		check, err := f.CheckConfig(t.Context(), build.Config{Table: c.table})
+		refuses := func(n Note) bool { return n.Error && n.Code == "cltab-everywhere" }
+		if err != nil || slices.ContainsFunc(check.Notes, refuses) != c.refused {
+			t.Errorf("%s: %+v, %v", name, check.Notes, err)
+		}
+	}
+}
+
 // TestSetTable: a table with an error is not written, and the refusal does not quote a private one.
 func TestSetTable(t *testing.T) {
 	f := newFixture(t)
