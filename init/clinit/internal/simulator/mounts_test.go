@@ -18,14 +18,16 @@ func TestUnequalMounts(t *testing.T) {
 	for name, c := range map[string]struct {
 		mount              member.Mount
 		standby, takesOver bool
+		lasts              time.Duration // until the death
 	}{
-		"equal":          {member.Mount{Source: shared}, true, true},
-		"unknown UUID":   {member.Mount{Source: source{Folder: "/"}}, true, true},
-		"read-only":      {member.Mount{Source: source{UUID: "A", Folder: "/", ReadOnly: true}}, false, true},
-		"another folder": {member.Mount{Source: source{UUID: "A", Folder: "/b"}}, false, true},
-		"a copy":         {member.Mount{Source: shared, Absent: []string{"node0"}}, false, true},
-		"another volume": {member.Mount{Source: source{UUID: "B", Folder: "/"}}, false, false},
-		"a local disk":   {member.Mount{Source: source{Local: "ext4"}}, false, false},
+		"equal":          {member.Mount{Source: shared}, true, true, time.Minute},
+		"unknown UUID":   {member.Mount{Source: source{Folder: "/"}}, true, true, time.Minute},
+		"read-only":      {member.Mount{Source: source{UUID: "A", Folder: "/", ReadOnly: true}}, false, true, time.Minute},
+		"another folder": {member.Mount{Source: source{UUID: "A", Folder: "/b"}}, false, true, time.Minute},
+		"a proven copy":  {member.Mount{Source: shared, Absent: []string{"node0"}}, false, false, 6 * time.Minute},
+		"maybe a copy":   {member.Mount{Source: shared, Absent: []string{"node0"}}, false, true, time.Minute},
+		"another volume": {member.Mount{Source: source{UUID: "B", Folder: "/"}}, false, false, time.Minute},
+		"a local disk":   {member.Mount{Source: source{Local: "ext4"}}, false, false, time.Minute},
 	} {
 		for _, group := range []string{"g0", "g1"} {
 			t.Run(name+"/"+group, func(t *testing.T) {
@@ -35,7 +37,7 @@ func TestUnequalMounts(t *testing.T) {
 					d := w.nodes[i].daemon
 					d.post(func() { d.placement.SetChecks(placement.Checks{Mounts: map[string]member.Mount{"/srv": m}}) })
 				}
-				w.expectUntouched(func() { w.with(time.Minute) })
+				w.expectUntouched(func() { w.with(c.lasts) })
 				if ready, blocked := w.nodes[0].daemon.placement.Standby("g0"); len(ready) > 0 != c.standby {
 					t.Fatalf("ready: %v, blocked: %v", ready, blocked)
 				}
