@@ -56,8 +56,12 @@ func CheckResource(path string, raw bool) error {
 	if err != nil {
 		return err
 	}
-	if size == 0 || size%512 != 0 {
-		return fmt.Errorf("%s has %d bytes, but the size of a disk must be a multiple of 512; resize the image with truncate -s", path, size)
+	if size == 0 {
+		return fmt.Errorf("%s has 0 bytes; give an image its size with truncate -s", path)
+	}
+	if size%512 != 0 {
+		return fmt.Errorf("%s has %d bytes, but the size of a disk must be a multiple of 512; to round it up, type truncate -s %%512 %s",
+			path, size, shellword.Quote(path))
 	}
 	return nil
 }
