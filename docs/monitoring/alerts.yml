@@ -203,7 +203,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'O2CB_FENCE_AFTER differs between the nodes. An upgrade of ocfs2-tools may have erased it'
+          summary: 'O2CB_FENCE_AFTER differs between the nodes'
           fix: 'Run o2cb_ctl doctor on each node, and set the value with o2cb_ctl configure'
 
       - alert: O2CBNodeDown
