@@ -110,6 +110,8 @@ type Report struct {
 	Pulse    bool            `json:"pulse,omitempty"`   // always true: the daemon updates the report's modification time every few seconds
 	Silent   time.Duration   `json:"-"`                 // the time since that update, if the daemon is stopped or hangs
 	Full     string          `json:"full,omitempty"`    // a directory that the daemon cannot write to; the other fields date from Time
+
+	NFSUnsafe map[string]string `json:"nfs_unsafe,omitempty"` // by NFS package of this node, why its replies do not wait for the disk
 }
 
 // NodeReport is the state that another cluster node publishes.

@@ -34,6 +34,7 @@ func (p *Package) Status() bool {
 		p.warn(resolveHosts(s, list, false).omissions(list))
 		p.warnOfRisks(s, list)
 		p.warnOfChanges(s, list)
+		p.warnOfCommitFault()
 	}
 	return works
 }

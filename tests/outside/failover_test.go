@@ -49,10 +49,7 @@ type series struct {
 // TestFailover measures how long the clients wait after a power cut of the node that runs the services.
 func TestFailover(t *testing.T) {
 	rig.Soak(t)
-	known, err := history.ReadKnown("known.toml")
-	if err != nil {
-		t.Fatal(err)
-	}
+	known := readKnown(t)
 	wanted, m := chooseSetup(t)
 	title := fmt.Sprintf("%s-%d-nodes-%s", m.name, wanted.size, wanted.disk.name)
 	if wanted.fence {

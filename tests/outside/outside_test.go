@@ -47,11 +47,18 @@ func reportFolder() string {
 
 func TestMain(m *testing.M) { lab.Main(m, map[string]func([]string) int{device.Role: device.Serve}) }
 
-func TestOutside(t *testing.T) {
+// readKnown returns the known failures of the chosen kernel.
+func readKnown(t *testing.T) history.Known {
+	t.Helper()
 	known, err := history.ReadKnown("known.toml")
 	if err != nil {
 		t.Fatal(err)
 	}
+	return slices.DeleteFunc(known, func(f history.Finding) bool { return f.UserModeOnly && *stockFlag })
+}
+
+func TestOutside(t *testing.T) {
+	known := readKnown(t)
 	chosen := choose(t, "-faults", *faultsFlag, faults, func(f fault) string { return f.name })
 	chosenDisks := choose(t, "-disks", *disksFlag, disks, func(d disk) string { return d.name })
 	products := []product{productUnderTest(t)}

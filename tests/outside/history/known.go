@@ -18,6 +18,8 @@ type Finding struct {
 	Text      string
 	Always    []string // these violations must occur
 	Sometimes []string // these depend on a race
+
+	UserModeOnly bool `toml:"user_mode_only"` // the cure needs a feature that User Mode Linux lacks
 }
 
 // Known is the list of known failures.
@@ -31,7 +33,7 @@ func ReadKnown(file string) (Known, error) {
 		return nil, fmt.Errorf("%s: %w", file, err)
 	}
 	if extra := meta.Undecoded(); len(extra) > 0 {
-		return nil, fmt.Errorf("%s: unknown key %s; a finding has name, text, always and sometimes", file, extra[0])
+		return nil, fmt.Errorf("%s: unknown key %s; a finding has name, text, always, sometimes and user_mode_only", file, extra[0])
 	}
 	for _, f := range list.Finding {
 		for _, pattern := range slices.Concat(f.Always, f.Sometimes) {

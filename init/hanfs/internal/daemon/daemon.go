@@ -58,7 +58,9 @@ func (d Daemon) Runs() bool { return !slices.Contains([]string{"", "T", "t"}, d.
 
 // Start starts the daemon, and returns when ready reports that it works.
 func (d Daemon) Start(cmd *exec.Cmd, ready func(Daemon) bool) error {
-	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr // not pipes, which would close when this process exits
+	if cmd.Stdout == nil {
+		cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr // not pipes, which would close when this process exits
+	}
 	if err := cmd.Start(); err != nil {
 		return err
 	}
