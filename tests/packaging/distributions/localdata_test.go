@@ -15,7 +15,7 @@ import (
 // testLocalData: clinit add stops a service that writes to a local disk. In a soak run, the service is started anyway.
 // It then lowers the verdict on both nodes, and still moves, until the advice is followed.
 func testLocalData(t *testing.T, alpha, beta *lab.Node) {
-	const add = "clinit add notes --prefer alpha --command 'mkdir -p /opt/notes; exec 3<>/opt/notes/db; echo a >&3; exec sleep 4712'"
+	add := "clinit add notes --prefer " + alpha.Name() + " --command 'mkdir -p /opt/notes; exec 3<>/opt/notes/db; echo a >&3; exec sleep 4712'"
 	r := alpha.Shell(add)
 	if r.Status != 4 || !strings.Contains(r.Stderr, "--disposable /opt/notes") {
 		t.Fatalf("status %d, want 4 and the folder:\n%s%s", r.Status, r.Stdout, r.Stderr)
@@ -25,7 +25,7 @@ func testLocalData(t *testing.T, alpha, beta *lab.Node) {
 	}
 	if rig.Soaking() {
 		alpha.MustShell("clinit --wait start notes")
-		for _, owner := range []string{"alpha", "beta"} {
+		for _, owner := range []string{alpha.Name(), beta.Name()} {
 			alpha.MustShell("clinit --wait move notes " + owner)
 			for _, n := range []*lab.Node{alpha, beta} {
 				booted.Await(t, n, "! o2cb_ctl status --check >/tmp/verdict && grep 'running on "+owner+": it keeps data in /opt/notes' /tmp/verdict")
