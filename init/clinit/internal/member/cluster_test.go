@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/o2cb-go/o2cb/internal/fixture"
 	"github.com/o2cb-go/o2cb/internal/silent"
 	"github.com/o2cb-go/o2cb/libo2dlm"
 )
@@ -21,7 +22,7 @@ type testCluster struct {
 
 func newCluster(t *testing.T, nodes ...string) *testCluster {
 	t.Parallel()
-	return &testCluster{t, t.TempDir(), nodes}
+	return &testCluster{t, fixture.TrustedDir(t), nodes}
 }
 
 func (c *testCluster) must(err error) {
@@ -97,7 +98,9 @@ func (n *testNode) acquire(group string, p GroupPlan) {
 func (n *testNode) crash() {
 	for _, h := range n.leases {
 		_ = h.lease.Resign(context.Background())
-		_ = h.nameLock.Release()
+		if h.nameLock != nil { // its request can time out on a busy machine
+			_ = h.nameLock.Release()
+		}
 	}
 	clear(n.leases)
 	_ = n.ownPresence.Resign(context.Background())

@@ -117,3 +117,16 @@ func TestUnconnected(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+func TestFrozenGroupIsNotMoved(t *testing.T) {
+	c := newCluster(t, "a")
+	a := c.join("a", 0)
+	c.eventually("the group is frozen", func() bool {
+		err := a.Freeze(t.Context(), "g0", true)
+		return err == nil || errors.Is(err, board.ErrAlone)
+	})
+	c.eventually("the move is refused", func() bool {
+		_, err := a.Move(t.Context(), "g0", "a")
+		return err != nil && strings.Contains(err.Error(), "it is frozen")
+	})
+}

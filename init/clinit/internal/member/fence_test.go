@@ -72,3 +72,41 @@ func TestSharedFence(t *testing.T) {
 		})
 	}
 }
+
+// The fence for a lease that was resigned says nothing about the owners that the group has had since.
+func TestFenceOfEarlierLease(t *testing.T) {
+	m := detached()
+	m.Fence = func(context.Context, []string, func(string)) error { return nil }
+	m.leases["g0"] = &heldLease{}
+	m.updateGroup("g0", func(g *Group) { g.Unfenced = true })
+	m.awaitFence(t.Context(), "g0", &heldLease{})
+	if !m.group("g0").Unfenced {
+		t.Error("the later lease counts as fenced")
+	}
+}
+
+// A group that resigns during a shared fence leaves the others neither fenced nor failed.
+func TestCanceledSharedFence(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := new(fences).of(nil)
+		leased := time.Now()
+		time.Sleep(time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		go func() {
+			_ = f.join(ctx, leased, func() error {
+				<-ctx.Done()
+				return ctx.Err()
+			})
+		}()
+		synctest.Wait()
+		called := false
+		err := f.join(t.Context(), leased, func() error {
+			called = true
+			return nil
+		})
+		if err != nil || !called {
+			t.Errorf("got %v; it made its own call: %t", err, called)
+		}
+	})
+}

@@ -106,10 +106,76 @@ func TestRegionInTransitionIsNotUsed(t *testing.T) {
 	if got := inTransition(c, nil); !slices.Equal(got, []string{starting}) {
 		t.Errorf("without a user: %q", got)
 	}
+	if got := inTransition(c, []string{starting}); got != nil {
+		t.Errorf("if the daemon uses it already: %q", got)
+	}
+	if got := inTransition(&cluster.Cluster{Regions: []cluster.Region{{Name: starting}}}, nil); got != nil {
+		t.Errorf("without a device: %q", got)
+	}
 	if err := semaphore.Do(id, time.Second, semaphore.Change{Number: 1, By: 1}); err != nil {
 		t.Fatal(err)
 	}
 	if got := inTransition(c, nil); got != nil {
 		t.Errorf("with a user: %q", got)
+	}
+}
+
+// No reference survives a reboot. A daemon that inherited one would later drop that of another user.
+func TestRecordOfAnotherBoot(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "regions")
+	earlier := &regionUse{path: path, Boot: "another boot"}
+	if err := earlier.save([]string{"a"}, true); err != nil {
+		t.Fatal(err)
+	}
+	if got := loadRegionUse(path); got.Lost || len(got.Used) > 0 {
+		t.Errorf("got %+v", got)
+	}
+}
+
+// The loss of the heartbeat is recorded even if no region was in use, and a release does not erase it.
+func TestLossIsRecorded(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "regions")
+	m := New(Options{RegionsFile: path})
+	m.markRegionsLost()
+	if !loadRegionUse(path).Lost {
+		t.Fatal("the loss is not recorded")
+	}
+	err := errors.Join(m.regions.save([]string{"a"}, true), m.regions.releaseAfterFailedJoin(t.Context(), &recordingManager{}))
+	if got := loadRegionUse(path); !got.Lost || err != nil {
+		t.Errorf("after a release: %+v, %v", got, err)
+	}
+}
+
+// No machine has the device of these regions, so an attempt to use one fails.
+func TestWhichRegionsAreUsed(t *testing.T) {
+	const missing = "no-such-disk"
+	for _, test := range []struct {
+		name, device string
+		used, except []string
+		want         []string
+		attempt      bool
+	}{
+		{name: "a new region", device: missing, attempt: true},
+		{name: "a used region", device: missing, used: []string{"a"}, want: []string{"a"}},
+		{name: "a private region", device: missing, except: []string{"a"}},
+		{name: "a region without a device"},
+		{name: "another region has stopped", device: missing, used: []string{"b", "a"}, want: []string{"a"}},
+	} {
+		use := loadRegionUse(filepath.Join(t.TempDir(), "regions"))
+		if err := use.save(test.used, false); err != nil {
+			t.Fatal(err)
+		}
+		err := use.use(t.Context(), &cluster.Cluster{Regions: []cluster.Region{{Name: "a", Device: test.device}}}, test.except)
+		if got := loadRegionUse(use.path).Used; !slices.Equal(got, test.want) || (err != nil) != test.attempt {
+			t.Errorf("%s: the record has %q, want %q; %v", test.name, got, test.want, err)
+		}
+	}
+}
+
+// The only reference of a private region may be that of its mount.
+func TestUnusedRegionIsNotReleased(t *testing.T) {
+	use := &regionUse{Used: []string{"a"}}
+	if err := use.releaseOne(t.Context(), rand.Text()); err != nil || len(use.Used) != 1 {
+		t.Errorf("got %v, and the regions %q", err, use.Used)
 	}
 }

@@ -8,13 +8,14 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/o2cb-go/o2cb/internal/fixture"
 	"github.com/o2cb-go/o2cb/libo2dlm"
 )
 
 // joined returns the poller of a member that is in a cluster.
 func joined(t *testing.T) *poller {
 	t.Helper()
-	domain, err := libo2dlm.Join(t.Context(), "clinit", &libo2dlm.JoinOptions{Mount: t.TempDir(), SingleNode: true})
+	domain, err := libo2dlm.Join(t.Context(), "clinit", &libo2dlm.JoinOptions{Mount: fixture.TrustedDir(t), SingleNode: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -76,4 +77,49 @@ func TestUnknownOwnerIsAskedAgain(t *testing.T) {
 			}
 		}
 	})
+}
+
+// A local group neither starts nor runs unnoticed beside a cluster group of the same name.
+func TestLocalGroupBesideClusterGroup(t *testing.T) {
+	c := newCluster(t, "a")
+	a := c.join("a", 0)
+	// The lock of another process would be refused only after nameLockTimeout.
+	h, err := a.domain.Lock(t.Context(), nameLockName("web"), libo2dlm.Exclusive)
+	c.must(err)
+	defer h.Release()
+	c.eventually("the start is refused", func() bool { return a.ReserveLocal(t.Context(), "web") })
+	c.eventually("the clash is in the view", func() bool {
+		a.holdLocalLocks([]string{"web"})
+		return len(a.View().Clashes) == 1
+	})
+
+	other := &session{domain: c.domain()}
+	c.own(other.lease("mail"), "b") // a lease without a name lock, as a dead daemon leaves it
+	for name, want := range map[string]bool{"web": true, "mail": true, "free": false} {
+		c.eventually("the answer for "+name+" is right", func() bool {
+			is, err := isClusterGroup(t.Context(), a.domain, name)
+			return is == want && err == nil
+		})
+	}
+}
+
+// The cluster may start a group only when the local one neither runs nor is about to start.
+func TestLocalLocksExpire(t *testing.T) {
+	l := joined(t)
+	defer l.close()
+	l.localLocks.held = map[string]localLock{}
+	// The start lies in the future, so that its grace period cannot end during the test.
+	for name, age := range map[string]time.Duration{"running": time.Hour, "starting": -time.Hour, "stopped": time.Hour} {
+		h, err := l.domain.Lock(t.Context(), nameLockName(name), libo2dlm.Shared)
+		if err != nil {
+			t.Fatal(err)
+		}
+		l.localLocks.held[name] = localLock{h, time.Now().Add(-age)}
+	}
+	l.localLocks.expire([]string{"running"})
+	for name, want := range map[string]bool{"running": true, "starting": true, "stopped": false} {
+		if _, held := l.localLocks.held[name]; held != want {
+			t.Errorf("%s: held is %t", name, held)
+		}
+	}
 }

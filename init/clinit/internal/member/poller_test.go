@@ -12,6 +12,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/clinit/board"
 	"github.com/o2cb-go/o2cb/init/clinit/owner"
+	"github.com/o2cb-go/o2cb/internal/fixture"
 )
 
 // many is so many groups that the rotation does not reach the last one, g9, during a test.
@@ -146,7 +147,7 @@ func TestLevelAtBoot(t *testing.T) {
 // A desired state that a node restores from its disk reaches a node that has read the group just before.
 func TestRestoredDesiredState(t *testing.T) {
 	c, a, b := pair(t, many)
-	earlier := board.Wishes{Domain: (&testCluster{T: t, mount: t.TempDir()}).domain(), Dir: a.Dir}
+	earlier := board.Wishes{Domain: (&testCluster{T: t, mount: fixture.TrustedDir(t)}).domain(), Dir: a.Dir}
 	c.must(earlier.Propose(t.Context(), "g9", "more"))
 	a.dirty.add("g9")
 	a.step()
