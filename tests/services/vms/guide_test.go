@@ -44,7 +44,7 @@ func TestLibvirtGuide(t *testing.T) {
 		case strings.Contains(b.Text, "backup-begin"):
 			alpha.MustShell(snapshot + "top")
 			g.AwaitWrites(t, alpha)
-			beta.MustShell(`sed -i "s/cache='none'/& io='native'/" /etc/clinit/vm1.xml && clbuild`)
+			beta.MustShell(`sed -i "s/cache='none'/& io='native'/" /etc/clinit/vm1.xml && clbuild --yes`)
 			alpha.MustShell("clinit --wait vm1 stop && clinit --wait move vm1 beta && clinit --wait vm1 run")
 			g.AwaitWrites(t, beta)
 			beta.MustShell(`virsh dumpxml vm1 | grep "io='threads'"`)
