@@ -40,9 +40,7 @@ func TestRenameSurvives(t *testing.T) {
 	n, mountVolume := stockServer(t, settings)
 	n.MustShell("hanfs start nfs")
 	mount(n)
-	n.MustShell("cd /mnt && touch old gone last && sync -f /srv/data && mkdir made && rm gone && chmod 600 old && mv old made/new")
-	// NFSv4.0 has the shortest replies.
-	n.MustShell("mkdir /old && mount -t nfs4 -o vers=4.0 " + address + ":/ /old && rm /old/last")
+	n.MustShell("cd /mnt && touch old gone && sync -f /srv/data && mkdir made && rm gone && chmod 600 old && mv old made/new")
 	n.PowerOff()
 	n.Boot()
 	const want = "made/new 600\n"

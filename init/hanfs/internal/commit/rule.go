@@ -27,11 +27,11 @@ const (
 	// priority puts the rule after the usual chains of a firewall.
 	priority = 1000
 
-	// shortPacket is the length of the longest IP packet that is never held. It covers the ACKs of TCP, its
-	// handshake, and the reply to the monitor's empty request, also with IPv6. If those waited for a slow disk, clients
-	// would reconnect, and the monitor would move the package. The shortest reply that reports a change is that to a
-	// SETATTR of NFSv4.0, with 108 bytes.
-	shortPacket = 100
+	// shortPacket is the length of the longest IP packet that is never held. A reply that reports a change has at
+	// least 140 bytes, because hanfs does not serve NFSv4.0. Shorter are the ACKs of TCP, its handshake, and the reply
+	// to the monitor's empty request. If those waited for a slow disk, clients would reconnect, and the monitor would
+	// move the package.
+	shortPacket = 128
 )
 
 // Probe returns ErrUnsupported if no committer can work on this kernel. It affects no packet, and needs root.
@@ -60,7 +60,7 @@ func dial() (*netlink.Conn, error) {
 //	table inet hanfs {
 //		chain replies {
 //			type filter hook output priority 1000
-//			tcp sport 2049 meta length > 100 queue flags bypass to QUEUE
+//			tcp sport 2049 meta length > 128 queue flags bypass to QUEUE
 //		}
 //	}
 //
