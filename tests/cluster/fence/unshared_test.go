@@ -39,7 +39,7 @@ func newUnsharedSite(t *testing.T, threshold int) (s *site, holder *lab.Process)
 func (s *site) expectJoinsWait(reason string) {
 	s.Helper()
 	s.expect(s.b, 69, tryDeployLock, reason)
-	s.expect(s.b, 1, "o2cb_ctl lock -w 3 web deploy -- echo granted", reason)
+	s.expect(s.b, 69, "o2cb_ctl lock -w 3 web deploy -- echo granted", reason)
 	s.run(s.b, "test ! -d /dlm/web")
 }
 
@@ -50,6 +50,7 @@ func TestJoinWaitsForCommonVolume(t *testing.T) {
 	s.run(s.b, "mount /srv")
 	waiter := background(s.b, "o2cb_ctl lock web deploy -- echo granted")
 	s.expectJoinsWait(unsharedText + "; type: mount /mnt")
+	s.run(s.b, "! o2cb_ctl status | grep 'node0 has no heartbeat'")
 	rig.TypeFix(t, s.b, unsharedText)
 	rig.Await(t, s.b, "the join", "test -d /dlm/web && "+checkHasEnded, explain)
 	s.expect(s.b, 1, tryDeployLock, "is busy")
