@@ -21,7 +21,7 @@ jobs:
       contents: write # to make the release
     runs-on: ubuntu-latest
     timeout-minutes: 30
-    container: golang:1.26-bookworm
+    container: golang:1.27-bookworm
     steps:
       - uses: actions/checkout@v6
       - name: Build the packages

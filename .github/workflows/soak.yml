@@ -15,7 +15,7 @@ permissions:
 jobs:
   list:
     runs-on: ubuntu-latest
-    container: golang:1.26-bookworm
+    container: golang:1.27-bookworm
     outputs:
       parts: ${{ steps.list.outputs.parts }}
     steps:
@@ -36,7 +36,7 @@ jobs:
       matrix:
         part: ${{ fromJSON(needs.list.outputs.parts) }}
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       # The tests boot kernels, and install the packages on clean Debian systems.
       options: --privileged
     steps:

@@ -19,7 +19,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 120
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       # The tests boot kernels, and install the packages on clean Debian systems.
       options: --privileged
     steps:

@@ -37,7 +37,7 @@ func TestToolchain(t *testing.T) {
 		{"go1.19.8", "", "bookworm", backports},
 		{"go1.24.4", "local", "trixie", "export GOTOOLCHAIN=auto\n"},
 		{"go1.24.4", "auto", "trixie", ""},
-		{"go1.26.0", "local", "trixie", ""},
+		{"go1.27.0", "local", "trixie", ""},
 		{"go1.100.1", "local", "trixie", ""},
 	} {
 		t.Run(c.version+c.toolchain+c.release, func(t *testing.T) {
@@ -77,7 +77,7 @@ func TestToolchainFirst(t *testing.T) {
 			t.Errorf("make %s fetches packages for an old Go", target)
 		}
 	}
-	if !fetches("demo", "go1.26.0") {
+	if !fetches("demo", "go1.27.0") {
 		t.Error("make demo does not come to its packages")
 	}
 }

@@ -182,7 +182,7 @@ func TestStatusZero(t *testing.T) {
 func compile(t *testing.T, functions map[string]string) []*testPackage {
 	t.Helper()
 	t.Chdir(t.TempDir())
-	err := os.WriteFile("go.mod", []byte("module m\ngo 1.26\n"), 0o644)
+	err := os.WriteFile("go.mod", []byte("module m\ngo 1.27\n"), 0o644)
 	for dir, text := range functions {
 		text = "package p\nimport (\"syscall\"; \"testing\")\nvar _ syscall.Errno\n" + text
 		err = errors.Join(err, os.MkdirAll(dir, 0o755), os.WriteFile(filepath.Join(dir, "p_test.go"), []byte(text), 0o644))

@@ -13,7 +13,7 @@ import (
 func TestPackages(t *testing.T) {
 	dir := t.TempDir()
 	for name, text := range map[string]string{
-		"go.mod":            "module m\ngo 1.26\n",
+		"go.mod":            "module m\ngo 1.27\n",
 		"a/a.go":            "package a\nfunc f() {\n\tgo f()\n}",
 		"a/a_test.go":       "package a\nfunc FuzzA(f *testing.F) { rig.Soak(f) }",
 		"a/x_test.go":       "package a_test\nfunc FuzzX(f *testing.F) {}",

@@ -16,7 +16,7 @@ func TestBatch(t *testing.T) {
 	const head = "package p\nimport \"testing\"\n"
 	b := &batch{dir: t.TempDir(), flags: []string{"-vet=off"}, patterns: []string{"./..."}}
 	for name, text := range map[string]string{
-		"go.mod":           "module m\ngo 1.26\n",
+		"go.mod":           "module m\ngo 1.27\n",
 		"empty/p.go":       "package p\n",
 		"good/p_test.go":   head + "func TestA(t *testing.T) {}\nfunc TestB(t *testing.T) { t.Skip(\"needs root\") }\n",
 		"early/p_test.go":  head + "func TestMain(*testing.M) {}\nfunc TestA(t *testing.T) {}\n",
