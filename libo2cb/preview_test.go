@@ -83,8 +83,7 @@ func TestPlanRefusesSettings(t *testing.T) {
 	files[settingsFile] = "O2CB_HEARTBEAT_THRESHOLD=$(cat /threshold)\n"
 	m, _ := manager(t, files, Options{})
 	_, err := m.Plan(t.Context(), "")
-	var e *settings.InvalidError
-	if !errors.As(err, &e) {
+	if _, ok := errors.AsType[*settings.InvalidError](err); !ok {
 		t.Fatalf("Plan() = %v", err)
 	}
 	says(t, err, "plan: ", settingsFile+":1:")

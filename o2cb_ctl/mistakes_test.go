@@ -103,8 +103,8 @@ func TestMistakes(t *testing.T) {
 			again, followed := m.then, m.fix
 			if again == "" {
 				again = m.typed
-				if strings.HasPrefix(advice.text, "did you mean ") {
-					again = strings.TrimSuffix(strings.TrimPrefix(advice.text, "did you mean "), "?")
+				if after, ok := strings.CutPrefix(advice.text, "did you mean "); ok {
+					again = strings.TrimSuffix(after, "?")
 				}
 			}
 			if followed == "" {

@@ -32,7 +32,7 @@ func Nodes(mount, rel string) []int {
 // See o2hb_debug_open in fs/ocfs2/cluster/heartbeat.c, and o2net_fill_bitmap in netdebug.c.
 func parseNodes(text string) []int {
 	numbers := []int{}
-	for _, field := range strings.Fields(text) {
+	for field := range strings.FieldsSeq(text) {
 		n, err := strconv.Atoi(field)
 		if err != nil {
 			return nil

@@ -317,8 +317,7 @@ func TestFindingsErr(t *testing.T) {
 
 // count returns how many findings an error has; 0 for nil.
 func count(err error) int {
-	var invalid *InvalidError
-	if errors.As(err, &invalid) {
+	if invalid, ok := errors.AsType[*InvalidError](err); ok {
 		return len(invalid.Findings)
 	}
 	return 0

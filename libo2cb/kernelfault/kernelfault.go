@@ -231,7 +231,7 @@ func parseTable(text string) ([]Fault, error) {
 // "any" means all versions, "none" no version, and "next" the next mainline release.
 func parseCommitVersions(text string) (commitVersions, error) {
 	var s commitVersions
-	for _, word := range strings.Fields(text) {
+	for word := range strings.FieldsSeq(text) {
 		switch word {
 		case "any":
 			s.always = true

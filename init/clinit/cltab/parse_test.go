@@ -75,7 +75,7 @@ func TestLevels(t *testing.T) {
 		{"é", "é", "e"},
 		{"", "", "0 1"},
 	} {
-		for _, level := range strings.Fields(c.has) {
+		for level := range strings.FieldsSeq(c.has) {
 			if !c.levels.Has(level) || !slices.Contains(c.levels.Names(), level) {
 				t.Errorf("%q lacks %q", c.levels, level)
 			}

@@ -192,7 +192,7 @@ func TestAnyOrder(t *testing.T) {
 	for round := range 1000 {
 		table := func() string {
 			var b strings.Builder
-			for _, tag := range strings.Split("abcd", "") {
+			for tag := range strings.SplitSeq("abcd", "") {
 				if random.IntN(4) > 0 {
 					fmt.Fprintf(&b, "web:%s:%s:%s:%s\n", tag, pick("1", "12", "2", "123", "stop,1"),
 						pick("respawn", "once", "wait", "test", "off"), pick("stay", "shell", "deaf", "daemon", "end:1s:0", "end:0s:1"))

@@ -383,7 +383,7 @@ func (r *Result) convertElement(name string, path []string, text string) {
 	}
 	switch last := path[len(path)-1]; {
 	case last == "net_known_connections":
-		for _, word := range strings.Fields(text) {
+		for word := range strings.FieldsSeq(text) {
 			change := settings.Change{Variable: settings.KnownConnections, Value: word}
 			if err := change.Check(); err != nil {
 				r.skip(where, word, err.Error())

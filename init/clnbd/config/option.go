@@ -290,7 +290,7 @@ func (p *parser) unknownOption(w word, known []option) {
 		if o.long != "" && o.origin == "" {
 			names = append(names, o.long)
 		}
-		for _, name := range strings.Fields(strings.TrimPrefix(o.long, "--") + " " + o.aliases) {
+		for name := range strings.FieldsSeq(strings.TrimPrefix(o.long, "--") + " " + o.aliases) {
 			if len(name) > 1 {
 				candidates = append(candidates, "--"+name)
 			}

@@ -256,7 +256,7 @@ func Waiting(root string, index int) (int, error) {
 		return 0, err
 	}
 	sum := 0
-	for _, field := range strings.Fields(string(text)) {
+	for field := range strings.FieldsSeq(string(text)) {
 		n, err := strconv.Atoi(field)
 		if err != nil {
 			return 0, fmt.Errorf("requests of nbd%d: %w", index, err)

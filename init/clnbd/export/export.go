@@ -232,8 +232,7 @@ func (n *negotiation) list() ([]string, error) {
 	var names []string
 	for range maxReplies {
 		kind, data, err := n.readReply(optList)
-		var refused *Refused
-		if errors.As(err, &refused) {
+		if _, ok := errors.AsType[*Refused](err); ok {
 			return nil, &Refused{"the server does not list its disks", "name one with -N"}
 		}
 		if err != nil || kind == repAck {

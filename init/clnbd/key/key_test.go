@@ -269,11 +269,11 @@ func TestParseMistakes(t *testing.T) {
 	a := newAuthority(t)
 	file := a.file("alpha", time.Now().AddDate(1, 0, 0))
 	own := strings.LastIndex(file, "-----BEGIN")
-	certificates := strings.Index(file, "-----BEGIN CERTIFICATE")
+	before, _, _ := strings.Cut(file, "-----BEGIN CERTIFICATE")
 	for want, text := range map[string]string{
 		"there is no private key":                     "client data /dev/nbd0 gamma 10809\n",
 		"there is no certificate for the private key": file[:own],
-		"there is no certificate of an authority":     file[:certificates] + file[own:],
+		"there is no certificate of an authority":     before + file[own:],
 		"there are two private keys":                  file + file,
 		"the private key has a passphrase":            "-----BEGIN ENCRYPTED PRIVATE KEY-----\nAAAA\n-----END ENCRYPTED PRIVATE KEY-----\n",
 		"written as NAME:KEY":                         "clnbd:0011\n",

@@ -100,7 +100,7 @@ func (h *Host) hasKey(ctx context.Context, destination string) bool {
 	if alias := config["hostkeyalias"]; alias != "" {
 		names = []string{alias}
 	}
-	for _, file := range strings.Fields(config["userknownhostsfile"] + " " + config["globalknownhostsfile"]) {
+	for file := range strings.FieldsSeq(config["userknownhostsfile"] + " " + config["globalknownhostsfile"]) {
 		if slices.ContainsFunc(names, func(name string) bool {
 			return exec.CommandContext(ctx, "ssh-keygen", "-F", name, "-f", file).Run() == nil
 		}) {

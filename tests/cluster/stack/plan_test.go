@@ -180,8 +180,7 @@ func TestPlanOfflineReachesOrRestores(t *testing.T) {
 		have := running(t)
 		p, err := plan.Between(have, nil)
 		if have != nil && have.Mode() == cluster.LocalHeartbeat && len(have.Regions) > 0 {
-			var e *plan.RegionsError
-			if !errors.As(err, &e) {
+			if _, ok := errors.AsType[*plan.RegionsError](err); !ok {
 				t.Fatalf("a living cluster can go offline: %v, %v", p, err)
 			}
 			return

@@ -165,8 +165,7 @@ func refusal(args []string) int {
 		if err != nil {
 			o.Text = err.Error()
 		}
-		var e *configfs.Error
-		if errors.As(err, &e) {
+		if e, ok := errors.AsType[*configfs.Error](err); ok {
 			o.Op, o.Path, o.Value, o.Ignored = e.Op, e.Path, e.Value, errors.Is(err, configfs.ErrIgnored)
 			errors.As(err, &o.Errno)
 		}

@@ -160,8 +160,7 @@ func memoryDir(size int64) string {
 
 // status describes the supervisor's exit for people.
 func (g *guest) status() string {
-	var exit *exec.ExitError
-	if errors.As(g.exit, &exit) {
+	if exit, ok := errors.AsType[*exec.ExitError](g.exit); ok {
 		return "exit status " + strconv.Itoa(exit.ExitCode())
 	}
 	if g.exit != nil {

@@ -40,8 +40,7 @@ func (n *Node) BlockedTasks() string {
 // SIGQUIT asks it: a Go program prints its goroutines. What hangs in the kernel
 // cannot answer, so the error also has the stacks of the node's blocked tasks.
 func (p *Process) interrogate(cause error) error {
-	var overdue overdueError
-	if !errors.As(cause, &overdue) {
+	if _, ok := errors.AsType[overdueError](cause); !ok {
 		return cause
 	}
 	blocked := p.node.BlockedTasks()

@@ -121,7 +121,7 @@ func TestPostgreSQL(t *testing.T) {
 		n.dpkg("--unpack", "--recursive", "/opt/postgresql")
 		// The packages' scripts start three programs for each page of the manual that dpkg lists.
 		n.MustShell(`sed -i '\|/man/man[37]/|d' /var/lib/dpkg/info/postgresql*.list`)
-		for _, name := range strings.Fields(string(order)) { // one by one: of several, dpkg begins with those that lack nothing
+		for name := range strings.FieldsSeq(string(order)) { // one by one: of several, dpkg begins with those that lack nothing
 			n.dpkg("--configure", name)
 		}
 		version, name, made := strings.Cut(strings.TrimSpace(n.MustShell("pg_lsclusters -h | awk '{ print $1, $2 }' | tail -n 1").Stdout), " ")

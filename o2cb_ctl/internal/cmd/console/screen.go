@@ -119,7 +119,7 @@ func wrapAll(found []line, width int) []line {
 		label := f[0]
 		for _, text := range f[1:] {
 			// The margin and the gap between the columns take up 4 columns. The text gets at least 10.
-			for _, part := range strings.Split(ansi.Wordwrap(cli.Visible(text), max(10, width-name-4), ""), "\n") {
+			for part := range strings.SplitSeq(ansi.Wordwrap(cli.Visible(text), max(10, width-name-4), ""), "\n") {
 				if part != "" {
 					lines, label = append(lines, line{label, part}), ""
 				}
