@@ -114,7 +114,7 @@ func TestJoinWaitEnds(t *testing.T) {
 
 	s.step("node0 is paused, and then dies")
 	s.a.Pause()
-	s.expect(s.b, 1, "o2cb_ctl lock -w 10 other job -- true", uuid)
+	s.expect(s.b, 69, "o2cb_ctl lock -w 10 other job -- true", uuid)
 	s.a.PowerOff()
 	s.run(s.b, "o2cb_ctl lock -w 40 other job -- true")
 	rig.Await(t, s.b, "the end of the check", checkHasEnded, explain)
