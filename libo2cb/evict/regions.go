@@ -64,12 +64,17 @@ func (e *evictor) stopIfRunning(ctx context.Context, regions []string) error {
 // stopRegion stops a region. A region has one reference for each start, and stops when the last one is removed.
 func (e *evictor) stopRegion(ctx context.Context, region string) error {
 	e.announce(Eviction{Act: Stop, Object: region})
-	deadline := time.Now().Add(2 * e.Ladder.Kill)
+	began := time.Now()
+	deadline := began.Add(2 * e.Ladder.Kill)
 	for {
 		if err := context.Cause(ctx); err != nil {
 			return err
 		}
 		stopped, err := e.Cluster.StopHeartbeat(ctx, region)
+		// An unmount by another program is gone from the mount table, but can still wait in the kernel for a silent node.
+		if errors.Is(err, unix.EBUSY) && e.SilentNodes != nil && len(e.SilentNodes()) > 0 && time.Since(began) < e.deadTime()+2*noticeTime {
+			deadline = time.Now().Add(2 * e.Ladder.Kill)
+		}
 		switch {
 		case stopped:
 			return nil

@@ -316,8 +316,12 @@ func TestBusyRegion(t *testing.T) {
 	for name, test := range map[string]struct {
 		err        error
 		times      int
+		silent     []string
 		acts, says string
 	}{
+		"an unmount waits for a silent node": {err: unix.EBUSY, times: 100, silent: []string{"beta"}, acts: "stop A, then"},
+		"that node is never declared dead":   {err: unix.EBUSY, times: 1000, silent: []string{"beta"}, acts: "stop A", says: "device or resource busy"},
+
 		"busy for a moment": {err: unix.EBUSY, times: 4, acts: "stop A, then"},
 		"busy for too long": {err: unix.EBUSY, times: 100, acts: "stop A", says: "device or resource busy"},
 		"another error":     {err: unix.EIO, times: 1, acts: "stop A", says: "input/output error"},
@@ -332,7 +336,9 @@ func TestBusyRegion(t *testing.T) {
 					test.times--
 					return test.err
 				}
-				_, err := Run(t.Context(), m.options())
+				options := m.options()
+				options.SilentNodes = func() []string { return test.silent }
+				_, err := Run(t.Context(), options)
 				m.expect(err, test.acts, test.says)
 			})
 		})
