@@ -275,8 +275,11 @@ func cancelled(d *libo2dlm.Domain, args []string) error {
 		_, err := d.Lock(ctx, args[0], libo2dlm.Exclusive)
 		result <- err
 	}()
-	for !inUninterruptibleWait() {
-		time.Sleep(time.Millisecond)
+	// The request for the gate waits in the kernel too, but only for a moment.
+	for since := time.Now(); time.Since(since) < time.Second; time.Sleep(time.Millisecond) {
+		if !inUninterruptibleWait() {
+			since = time.Now()
+		}
 	}
 	cancel()
 	if err := <-result; !errors.Is(err, context.Canceled) {
