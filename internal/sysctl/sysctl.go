@@ -12,6 +12,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/internal/shellword"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
+	"github.com/o2cb-go/o2cb/internal/unitfile"
 )
 
 // File has the parameters for a node without this program, and the fixes of doctor. Its number is low, so that the administrator's files override it.
@@ -71,7 +72,7 @@ func bootFiles(root string) (files []string) {
 	for _, name := range slices.Sorted(maps.Keys(folders)) {
 		files = append(files, folders[name]+name)
 	}
-	if _, err := os.Stat(filepath.Join(root, "/run/systemd/system")); err == nil {
+	if unitfile.HasSystemd(root) {
 		return files // systemd reads sysctl.conf only if one of them links to it
 	}
 	return append(files, "/etc/sysctl.conf")

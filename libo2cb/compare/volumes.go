@@ -10,12 +10,12 @@ import (
 	"fmt"
 	"hash/crc32"
 	"maps"
-	"os"
 	"slices"
 	"time"
 
 	"github.com/o2cb-go/o2cb/internal/debugfs"
 	"github.com/o2cb-go/o2cb/internal/mountsource"
+	"github.com/o2cb-go/o2cb/internal/unitfile"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/peers"
 	"github.com/o2cb-go/o2cb/libo2cb/stack"
@@ -55,8 +55,7 @@ func (q *Inquiry) readMounts() map[string]mountsource.Source {
 	for _, r := range q.cluster.Regions {
 		uuids[r.Device] = r.Name
 	}
-	_, err := os.Stat(q.path("run/systemd/system"))
-	mounts := mountsource.Machine{Root: q.Root, Node: q.cluster.Local().Name, Systemd: err == nil,
+	mounts := mountsource.Machine{Root: q.Root, Node: q.cluster.Local().Name, Systemd: unitfile.HasSystemd(q.Root),
 		UUID: func(device string) string { return uuids[device] }}.Read()
 	maps.DeleteFunc(mounts, func(_ string, s mountsource.Source) bool { return s.UUID == "" })
 	return mounts

@@ -363,7 +363,7 @@ func (e *examination) hasHeartbeat(t libo2cb.Target) bool {
 // mountTimeouts finds the user's own timeouts with which systemd would end a mount while it waits for a dead node.
 func (e *examination) mountTimeouts(context.Context) (results []Result) {
 	set, _, _, err := settings.LoadMachine(e.root)
-	if _, noSystemd := os.Stat(e.path("run/systemd/system")); err != nil || noSystemd != nil {
+	if err != nil || !unitfile.HasSystemd(e.root) {
 		return nil
 	}
 	deadTime := set.Timing().DeadTime()

@@ -19,6 +19,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/internal/lsm"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
+	"github.com/o2cb-go/o2cb/internal/unitfile"
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
@@ -143,7 +144,7 @@ func Reload(ctx context.Context) error {
 		return nil
 	}
 	words := []string{"systemctl", "try-reload-or-restart", "apparmor.service"}
-	if _, err := os.Stat("/run/systemd/system"); err != nil {
+	if !unitfile.HasSystemd("/") {
 		words = []string{"service", "apparmor", "reload"}
 	}
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute) // the parser compiles all profiles

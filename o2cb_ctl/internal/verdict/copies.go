@@ -10,6 +10,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/internal/fstab"
 	"github.com/o2cb-go/o2cb/internal/procfs"
+	"github.com/o2cb-go/o2cb/internal/unitfile"
 	"github.com/o2cb-go/o2cb/libo2cb/doctor"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/child"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/copies"
@@ -21,7 +22,7 @@ func findCopies(ctx context.Context, root string) []Problem {
 		return nil // the disks are this machine's
 	}
 	text, _ := fstab.Read(root) // without it, the boot mounts nothing
-	systemd := exists("/run/systemd/system")
+	systemd := unitfile.HasSystemd(root)
 	lines := slices.DeleteFunc(fstab.Parse(text), func(l fstab.Line) bool {
 		return !l.IsVolume() || !l.NamesContent() || !l.Automatic(systemd)
 	})

@@ -17,6 +17,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/internal/klog"
 	"github.com/o2cb-go/o2cb/internal/smallfile"
+	"github.com/o2cb-go/o2cb/internal/unitfile"
 )
 
 // This file implements [Watchdog] with the kernel module softdog. In watchdog fencing, a node promises to reset itself by
@@ -141,7 +142,7 @@ func loadSoftdog(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	words := []string{"/sbin/modprobe", "softdog", "nowayout=0", "soft_noboot=0"}
-	if _, err := os.Stat("/run/systemd/system"); err == nil {
+	if unitfile.HasSystemd("/") {
 		run := []string{"systemd-run", "--quiet", "--service-type=oneshot", "--collect", "--property=DefaultDependencies=no"}
 		words = append(run, words...)
 	}

@@ -23,6 +23,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/procfs"
+	"github.com/o2cb-go/o2cb/internal/unitfile"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/fence"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/daemon"
@@ -87,7 +88,7 @@ func (m *Machine) has(name string) bool {
 	return err == nil
 }
 
-func (m *Machine) hasSystemd() bool { return m.has("/run/systemd/system") }
+func (m *Machine) hasSystemd() bool { return unitfile.HasSystemd(m.root) }
 
 // isOnline reports whether the kernel has a cluster.
 func (m *Machine) isOnline(name string) bool { return m.has("/sys/kernel/config/cluster/" + name) }
