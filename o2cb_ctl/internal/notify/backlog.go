@@ -21,10 +21,35 @@ type backlog struct {
 	Failed bool                     `json:",omitempty"` // this node's last delivery has failed
 }
 
+// deliveryPhase says whether the messages of this node arrive.
+//
+//	deliveryWorks    -> deliveryRetrying  the delivery of a pending message fails (recordResult)
+//	deliveryRetrying -> deliveryWorks     a retry succeeds
+//	deliveryRetrying -> deliveryUnproven  nothing is pending any more, usually because another node has sent it
+//	deliveryUnproven -> deliveryRetrying  a change is pending again
+//	deliveryUnproven -> deliveryWorks     a test message arrives (retestDelivery)
+//
+// A failure is remembered across a restart. No phase is final.
+type deliveryPhase int
+
+const (
+	deliveryWorks    deliveryPhase = iota // the last delivery has succeeded, or there was none
+	deliveryRetrying                      // it has failed, and the pending message is not due before RetryAt
+	deliveryUnproven                      // it has failed, and nothing is pending, so each round sends a test message
+)
+
+func (s *state) deliveryPhase() deliveryPhase {
+	switch {
+	case !s.Failed:
+		return deliveryWorks
+	case s.hasPending():
+		return deliveryRetrying
+	}
+	return deliveryUnproven
+}
+
 // unsentProblem is the event that replaces a problem when it ends.
 type unsentProblem struct{ Subject, Text string }
-
-func (c condition) keys() []string { return slices.Concat(c.Shared, c.Own) }
 
 // recordResult updates the backlog with the result of [state.report] for m.
 func (s *state) recordResult(m message, sent bool, err error) {
@@ -81,7 +106,7 @@ func (s *state) keepEndedProblems(present condition) {
 // happens when another node has sent the message. Only a delivery proves that this node can send again, and its
 // verdict is degraded until then.
 func (s *state) retestDelivery(ctx context.Context) {
-	if !s.Failed {
+	if s.deliveryPhase() != deliveryUnproven {
 		return
 	}
 	if _, err := os.Stat(recipient.FailureFile); err != nil { // a test message has arrived

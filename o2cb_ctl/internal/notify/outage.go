@@ -26,6 +26,41 @@ type outageTimer struct {
 	HaveRun      []string      // the groups that have run since their last planned stop
 }
 
+// outagePhase says whether there is an outage whose alarm this node has to send. Only alarmDue changes it.
+//
+//	noOutage      -> outageLasts    a group that has run is down, and no message has reported that
+//	noOutage      -> outageStalled  the same, while the cluster is stalled
+//	outageLasts   -> outageStalled  the cluster stalls; the end of the stall does not lead back
+//	outageLasts,
+//	outageStalled -> outageEnding   the group is no longer down, it was stopped on purpose, this node is leaving,
+//	                                or a message has reported the outage
+//	outageEnding  -> outageLasts,
+//	                 outageStalled  an unreported outage is seen again; it keeps DownAt, and an earlier stall counts
+//	outageEnding  -> noOutage       settleTime has passed
+//
+// During a stall, only the live node with the lowest number sees the outage of a shared group. For the other nodes, the
+// stall has the same effect as the end of that outage. No phase is final.
+type outagePhase int
+
+const (
+	noOutage      outagePhase = iota // no alarm is due
+	outageLasts                      // the alarm is due settleTime after DownAt, or a receipt replaces it
+	outageStalled                    // the same alarm is due, but locks may hang, so it is preliminary
+	outageEnding                     // no alarm is due, but the outage may return
+)
+
+func (t outageTimer) outagePhase() outagePhase {
+	switch {
+	case t.DownAt == 0:
+		return noOutage
+	case t.UpAt != 0:
+		return outageEnding
+	case t.HasStalled:
+		return outageStalled
+	}
+	return outageLasts
+}
+
 // alarmDue records an observation, and returns when the alarm is due. It returns 0 if there is no new outage.
 func (s *state) alarmDue(o observation, now time.Duration) time.Duration {
 	// Only a group that has run can have an outage. A first start can have the verdict "down" too, for example while
@@ -38,8 +73,9 @@ func (s *state) alarmDue(o observation, now time.Duration) time.Duration {
 		return isDown && !slices.Contains(reported, key) && slices.Contains(s.HaveRun, group)
 	}
 	// An outage is over only after settleTime, because a service that keeps crashing also runs for moments.
-	if s.UpAt != 0 && now-s.UpAt > settleTime {
-		s.DownAt, s.HasStalled = 0, false
+	if s.outagePhase() == outageEnding && now-s.UpAt > settleTime {
+		s.DownAt = 0
+		s.HasStalled = false
 	}
 	isOwn := slices.ContainsFunc(o.Own, isNewOutage)
 	// Receipts cannot be used during a stall. So that not every node sends, only the lowest live node does.
@@ -48,7 +84,8 @@ func (s *state) alarmDue(o observation, now time.Duration) time.Duration {
 		s.UpAt = cmp.Or(s.UpAt, now)
 		return 0
 	}
-	s.DownAt, s.UpAt = cmp.Or(s.DownAt, now), 0
+	s.DownAt = cmp.Or(s.DownAt, now)
+	s.UpAt = 0
 	s.HasStalled = s.HasStalled || o.stalled
 	if isOwn { // no other node would send it
 		return s.DownAt + settleTime
@@ -56,15 +93,15 @@ func (s *state) alarmDue(o observation, now time.Duration) time.Duration {
 	return s.DownAt + settleTime + o.turn()
 }
 
-// acceptAlarm marks the present outage as reported if a receipt shows that another node has sent its alarm. This
+// acceptAlarm records the present outage as reported if a receipt shows that another node has sent its alarm. This
 // cannot wait for this node's turn, because the outage may end before it. This node would then take a later outage
 // for a new problem, and end the throttling.
 func (s *state) acceptAlarm(to string, now time.Duration, exchange func(next []byte) []byte) {
-	if s.DownAt == 0 || s.UpAt != 0 || s.HasStalled || !s.HasNewProblem {
+	if s.outagePhase() != outageLasts || s.messagePhase() != pendingNew {
 		return
 	}
 	if receipt := exchange(nil); !bytes.Equal(receipt, s.Receipt) && s.coveredBy(receipt, to) {
 		s.Count = int(receipt[countOffset]) - 1
-		s.markReported(receipt, now)
+		s.setReported(receipt, now)
 	}
 }

@@ -58,6 +58,15 @@ func (w *walk) see(now int, o observation, wantDue int) {
 	}
 }
 
+// is checks the three phases.
+func (w *walk) is(message messagePhase, outage outagePhase, delivery deliveryPhase) {
+	w.t.Helper()
+	if w.messagePhase() != message || w.outagePhase() != outage || w.deliveryPhase() != delivery {
+		w.t.Errorf("at %v: the phases are %d, %d and %d; want %d, %d and %d",
+			w.now, w.messagePhase(), w.outagePhase(), w.deliveryPhase(), message, outage, delivery)
+	}
+}
+
 func (w *walk) exchange(next []byte) []byte {
 	if next != nil {
 		w.receipt = next
@@ -69,6 +78,7 @@ func (w *walk) exchange(next []byte) []byte {
 func (w *walk) send(result error) {
 	w.t.Helper()
 	sent, err := w.report("ops", w.now, w.exchange, func() error { return result })
+	w.recordResult(message{}, sent, err)
 	if sent != (result == nil) || !errors.Is(err, result) {
 		w.t.Errorf("sent is %t, with the error %v", sent, err)
 	}
@@ -79,11 +89,15 @@ func TestChangeThatLapses(t *testing.T) {
 	w := newWalk(t)
 	w.see(100, degraded(), 110)
 	w.see(400, degraded(), 340)
+	w.is(pendingNew, noOutage, deliveryWorks)
 	w.see(404, healthy(), notDue)
+	w.is(lapsed, noOutage, deliveryWorks)
 	w.see(434, degraded(), 340)
 	w.see(438, healthy(), notDue)
 	w.see(469, healthy(), notDue)
+	w.is(quiet, noOutage, deliveryWorks)
 	w.see(500, degraded(), 510)
+	w.is(pendingKnown, noOutage, deliveryWorks)
 }
 
 // TestOnlyKnownProblemsAreThrottled: the fourth message about one problem waits, and one about a new problem does not.
@@ -97,6 +111,7 @@ func TestOnlyKnownProblemsAreThrottled(t *testing.T) {
 	w.send(nil)
 	w.see(400, healthy(), 600)
 	w.see(404, down(), 414)
+	w.is(pendingNew, outageLasts, deliveryWorks)
 	w.send(nil)
 	w.see(500, healthy(), 510)
 }
@@ -106,10 +121,20 @@ func TestFailedDeliveryStaysPending(t *testing.T) {
 	w.see(100, degraded(), 110)
 	w.send(errors.New("no route"))
 	w.see(101, degraded(), 115)
+	w.is(pendingNew, noOutage, deliveryRetrying)
 	w.send(errors.New("no route"))
 	w.see(102, degraded(), 131)
 	w.send(nil)
 	w.see(103, degraded(), notDue)
+	w.is(quiet, noOutage, deliveryWorks)
+}
+
+func TestFailedDeliveryOutlivesItsMessage(t *testing.T) {
+	w := newWalk(t)
+	w.see(100, degraded(), 110)
+	w.send(errors.New("no route"))
+	w.see(104, healthy(), notDue)
+	w.is(lapsed, noOutage, deliveryUnproven)
 }
 
 // TestOutageThatReturns: an outage that returns within settleTime is the same one.
@@ -119,6 +144,7 @@ func TestOutageThatReturns(t *testing.T) {
 	w.see(104, healthy(), notDue)
 	w.see(114, down(), 110)
 	w.see(118, healthy(), notDue)
+	w.is(lapsed, outageEnding, deliveryWorks)
 	w.see(129, down(), 139)
 }
 
@@ -128,6 +154,7 @@ func TestStallIsRemembered(t *testing.T) {
 	w.see(100, downAndStalled(), 110)
 	w.see(104, healthy(), notDue)
 	w.see(110, down(), 110)
+	w.is(pendingNew, outageStalled, deliveryWorks)
 	w.send(nil)
 	if w.receipt != nil {
 		t.Error("the alarm during a stall has left a receipt")
