@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package group
+
+// State is the state of a group in the status file. It is a string, so that a reader can accept
+// states that a later version adds.
+type State string
+
+// The states of a group. Only DONE, PASSED and FAILED are settled.
+const (
+	Configured State = "CONFIGURED" // no level has been requested yet
+	Waiting    State = "WAITING"    // this node has not joined the group's cluster, or another group must run first
+	Starting   State = "STARTING"   // lines of the level are being started
+	Checking   State = "CHECKING"   // a test line runs
+	Stopping   State = "STOPPING"   // lines that are not in the new level are being stopped
+	Stuck      State = "STUCK"      // a process survives SIGKILL because it waits for a device or a file server
+	Halting    State = "HALTING"    // the daemon is shutting down
+	Done       State = "DONE"       // every line of the level has started
+	Passed     State = "PASSED"     // the level has only tests, and all have passed
+	Failed     State = "FAILED"     // a test or a check has failed, or a wait line of a cluster group
+)
+
+// Settled reports whether the state is stable: a group stays in it until an event occurs.
+func (s State) Settled() bool { return s == Done || s == Passed || s == Failed }
