@@ -36,16 +36,16 @@ type Wish = decide.DesiredState
 // headSize is the length of Serial and Second, which precede the level in a value block.
 const headSize = 9
 
-// frozenMark follows the level of a group that is frozen.
-const frozenMark = "\x00"
+// frozenSuffix follows the level of a group that is frozen.
+const frozenSuffix = "\x00"
 
-// encode returns the value block for a wish: 8 bytes of Serial, 1 byte of Second, the level, and frozenMark if the
+// encode returns the value block for a wish: 8 bytes of Serial, 1 byte of Second, the level, and frozenSuffix if the
 // group is frozen.
 func encode(w Wish) []byte {
 	block := append(binary.BigEndian.AppendUint64(nil, w.Serial), w.Second)
 	block = append(block, w.Level...)
 	if w.Frozen {
-		block = append(block, frozenMark...)
+		block = append(block, frozenSuffix...)
 	}
 	return block
 }
@@ -54,7 +54,7 @@ func decode(block []byte) (Wish, error) {
 	if len(block) < headSize {
 		return Wish{}, fmt.Errorf("the stored level has an invalid size of %d bytes", len(block))
 	}
-	level, frozen := strings.CutSuffix(string(block[headSize:]), frozenMark)
+	level, frozen := strings.CutSuffix(string(block[headSize:]), frozenSuffix)
 	return Wish{Serial: binary.BigEndian.Uint64(block), Second: block[headSize-1], Level: level, Frozen: frozen}, nil
 }
 

@@ -16,13 +16,13 @@ import (
 // The upgrade of a Debian package stops its unit, and starts it again only if the unit is enabled. The units of the
 // table are usually disabled. So this file makes a unit look enabled while clinit runs it on this node.
 
-// enabledDir returns the directory of the links that markEnabled makes for a line's unit. It belongs to a unit
+// enabledDir returns the directory of the links that showAsEnabled makes for a line's unit. It belongs to a unit
 // that does not exist, so the links start nothing.
 func enabledDir(name string) string { return "/run/systemd/system/clinit-runs-" + name + ".wants" }
 
-// markEnabled makes "systemctl is-enabled" print enabled-runtime for a running unit and its triggers. On all other
+// showAsEnabled makes "systemctl is-enabled" print enabled-runtime for a running unit and its triggers. On all other
 // nodes the unit stays disabled.
-func (m *Manager) markEnabled(g *graph, r *run) {
+func (m *Manager) showAsEnabled(g *graph, r *run) {
 	s := g.unit(r.name)
 	units := append(s.units("TriggeredBy"), unitfile.Read("/", s.name).Companions()...)
 	if len(s.schedulers()) == 0 {

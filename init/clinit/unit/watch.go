@@ -153,7 +153,7 @@ func (w *watcher) reportFailure(g *graph, now state) {
 // onUp handles a unit that is active. It reports the first start, and the end of each restart.
 func (w *watcher) onUp(ctx context.Context, g *graph, now state) {
 	if !w.started {
-		w.m.markEnabled(g, w.run)
+		w.m.showAsEnabled(g, w.run)
 	}
 	if now.pid != 0 && now.invocation != w.invocation {
 		w.reportRestarting(false) // the new process may not answer yet
@@ -201,7 +201,7 @@ func (w *watcher) onStopped(ctx context.Context, now state) {
 	case w.upgrading:
 		w.reportRestarting(false)
 	case wasUpgrading && now.initScript:
-		w.m.startOthers(ctx, now.name) // invoke-rc.d starts no script that is disabled, and ignores markEnabled
+		w.m.startOthers(ctx, now.name) // invoke-rc.d starts no script that is disabled, and ignores showAsEnabled
 	case w.restarting:
 		w.restarting = false
 		w.events.Started(w.id, 0) // no start is pending, so the checks count again

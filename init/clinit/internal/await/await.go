@@ -399,7 +399,7 @@ func (w *Wait) movedOne(g engine.Group) *Result {
 	case persists && settled && at == w.Node:
 		if _, blocked := w.p.Standby(g.Name); len(blocked) > 0 {
 			return refuse(Impossible, "group %s is on %s: no other node has taken it: %s; fix: %s",
-				g.Name, at, blocked[0].What, blocked[0].Fix)
+				g.Name, at, blocked[0].Found, blocked[0].Fix)
 		}
 		return refuse(Impossible,
 			"group %s is on %s: no other node has taken it; to see why, type on each node: clstat --why %[1]s", g.Name, at)

@@ -126,7 +126,7 @@ func (w *Wait) evacuated(node string) *Result {
 		case r != nil && (len(ready) == 0 || persists):
 			return r
 		case placed.Holder == "" && len(ready) == 0 && failed >= 0:
-			return &Result{State: group.Failed, Why: blocked[failed].What}
+			return &Result{State: group.Failed, Why: blocked[failed].Found}
 		case persists && placed.Holder == "":
 			return &Result{State: group.Failed, Why: w.refuseOwnerless(name).Why}
 		case slices.Contains(w.p.View().Hung, placed.Holder):

@@ -240,7 +240,7 @@ func (m *Member) join(ctx context.Context) (*libo2dlm.Domain, error) {
 	// If all regions that this node's daemons used have stopped, the heartbeat was interrupted.
 	isActive := func(name string) bool { return c.Region(name) != nil }
 	if len(m.regions.Used) > 0 && !slices.ContainsFunc(m.regions.Used, isActive) {
-		m.markRegionsLost()
+		m.recordRegionsLost()
 	}
 	if !slices.ContainsFunc(c.Regions, func(r cluster.Region) bool { return r.Device != "" }) {
 		return nil, errors.New("no heartbeat runs on this node: mount a volume, or type o2cb_ctl heartbeat start DEVICE")
@@ -270,9 +270,9 @@ func (m *Member) join(ctx context.Context) (*libo2dlm.Domain, error) {
 	return domain, err
 }
 
-// markRegionsLost records that the heartbeat has stopped. The lock domain stays partitioned even if the same region
+// recordRegionsLost records that the heartbeat has stopped. The lock domain stays partitioned even if the same region
 // starts again.
-func (m *Member) markRegionsLost() {
+func (m *Member) recordRegionsLost() {
 	if err := m.regions.save(nil, true); err != nil {
 		m.Log.Error(err)
 	}

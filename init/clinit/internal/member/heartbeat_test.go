@@ -136,7 +136,7 @@ func TestRecordOfAnotherBoot(t *testing.T) {
 func TestLossIsRecorded(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "regions")
 	m := New(Options{RegionsFile: path})
-	m.markRegionsLost()
+	m.recordRegionsLost()
 	if !loadRegionUse(path).Lost {
 		t.Fatal("the loss is not recorded")
 	}

@@ -227,7 +227,7 @@ func (m *Member) runSession(ctx context.Context, domain *libo2dlm.Domain, joined
 	s.workers.Wait()
 	// The session has ended. If the daemon is not exiting, the cause is that the domain was lost.
 	if ctx.Err() == nil {
-		m.markRegionsLost()
+		m.recordRegionsLost()
 	}
 	m.update(func(v *View) {
 		*v = View{JoinErr: owner.ErrLost, RunIsFull: v.RunIsFull, Groups: v.Groups, Nodes: v.Nodes}
@@ -338,7 +338,7 @@ func (m *Member) heldLease(group string) *heldLease {
 // beginCall marks a group as Busy, unless it is already or may returns false. It reports whether it did. The caller
 // must then clear Busy, and call s.calls.Done if s is not nil.
 //
-// The check and the mark are two critical sections, so only one goroutine may call it.
+// It checks and sets Busy in two critical sections, so only one goroutine may call it.
 func (m *Member) beginCall(group string, may func(*Group) bool) (s *session, ok bool) {
 	m.mu.Lock()
 	g := m.view.Groups[group]

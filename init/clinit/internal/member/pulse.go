@@ -32,8 +32,8 @@ const (
 
 func pulseNote(node string) string { return libo2dlm.Name("p." + node) }
 
-// stuckMark is appended to the pulse of a daemon whose main loop hangs.
-const stuckMark = "!"
+// stuckSuffix is appended to the pulse of a daemon whose main loop hangs.
+const stuckSuffix = "!"
 
 // every calls a function now and after each pause, until the session ends.
 func (s *session) every(pause time.Duration, do func()) {
@@ -47,7 +47,7 @@ func (s *session) every(pause time.Duration, do func()) {
 func (m *Member) sendPulse(s *session) {
 	text := strconv.FormatInt(time.Now().UnixNano(), 36)
 	if m.Alive != nil && !m.Alive() {
-		text += stuckMark
+		text += stuckSuffix
 	}
 	_ = board.Say(s.ctx, s.domain, pulseNote(m.Node), text) // the poller reports a failing domain
 }
@@ -66,7 +66,7 @@ func (p pulse) next(note string, prompt bool) pulse {
 	case note != p.note:
 		p.note = note
 		p.missing = 0
-		p.hung = strings.HasSuffix(note, stuckMark)
+		p.hung = strings.HasSuffix(note, stuckSuffix)
 	case !prompt:
 		// The lock was slow, so the writer may be blocked on it too. That is no evidence of a hang.
 		p.missing = 0

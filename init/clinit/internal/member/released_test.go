@@ -29,7 +29,7 @@ func TestReleasedCutTrouble(t *testing.T) {
 // TestWithoutNode: a list that names the node does not repeat its name, in today's obstacles or in released ones.
 func TestWithoutNode(t *testing.T) {
 	today := Unmounted("/srv", "beta")
-	for _, text := range []string{today.What, today.Fix, "/srv is not mounted on beta", "on beta, type clstat", "beta has many problems"} {
+	for _, text := range []string{today.Found, today.Fix, "/srv is not mounted on beta", "on beta, type clstat", "beta has many problems"} {
 		if got := WithoutNode(text, "beta"); strings.Contains(got, "beta") {
 			t.Errorf("%q becomes %q", text, got)
 		}

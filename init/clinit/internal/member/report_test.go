@@ -21,9 +21,9 @@ func TestReportFits(t *testing.T) {
 			for i := range groups {
 				name, o := fmt.Sprint("group", i), Unmounted("/srv/data", "beta")
 				if distinct {
-					o.What = fmt.Sprint(random.Uint64(), random.Uint64(), random.Uint64(), random.Uint64())
+					o.Found = fmt.Sprint(random.Uint64(), random.Uint64(), random.Uint64(), random.Uint64())
 				}
-				b.Obstacles[name], b.Troubles[name] = o, Trouble{Status: "run DONE", Down: true, Why: []string{o.What}}
+				b.Obstacles[name], b.Troubles[name] = o, Trouble{Status: "run DONE", Down: true, Why: []string{o.Found}}
 			}
 			packed := b.encode("beta")
 			got, err := decodeReport(packed)
@@ -33,7 +33,7 @@ func TestReportFits(t *testing.T) {
 			if small := groups == 1 || groups == 200 && !distinct; small && !reflect.DeepEqual(*got, b) {
 				t.Errorf("%d groups: the bulletin has changed", groups)
 			}
-			if got.Obstacles["group0"].What == "" && got.Obstacles[""].What == "" {
+			if got.Obstacles["group0"].Found == "" && got.Obstacles[""].Found == "" {
 				t.Errorf("%d groups: the obstacle is lost", groups)
 			}
 		}

@@ -29,9 +29,9 @@ type Topic uint16
 // TopicOf returns the topic of a name.
 func TopicOf(name string) Topic { return Topic(crc32.ChecksumIEEE([]byte(name))) }
 
-// The note is a mark, the sequence number, and the topics with the latest one first.
+// The note is a magic byte, the sequence number, and the topics with the latest one first.
 const (
-	mark      = 1 // the first byte, which tells the note from other text
+	magic     = 1 // the first byte, which tells the note from other text
 	headSize  = 1 + 8
 	topicSize = 2
 	maxTopics = (board.MaxNote - headSize) / topicSize
@@ -56,7 +56,7 @@ func extend(note string, names []string) string {
 	for _, name := range names {
 		topics = slices.Insert(topics[:min(len(topics), maxTopics-1)], 0, TopicOf(name))
 	}
-	block := binary.BigEndian.AppendUint64([]byte{mark}, sequence+uint64(len(names)))
+	block := binary.BigEndian.AppendUint64([]byte{magic}, sequence+uint64(len(names)))
 	for _, t := range topics {
 		block = binary.BigEndian.AppendUint16(block, uint16(t))
 	}
@@ -65,7 +65,7 @@ func extend(note string, names []string) string {
 
 // decode parses the note. ok is false if the note is empty or damaged.
 func decode(note string) (sequence uint64, topics []Topic, ok bool) {
-	if len(note) < headSize || len(note) > board.MaxNote || note[0] != mark {
+	if len(note) < headSize || len(note) > board.MaxNote || note[0] != magic {
 		return 0, nil, false
 	}
 	for rest := []byte(note[headSize:]); len(rest) >= topicSize; rest = rest[topicSize:] {

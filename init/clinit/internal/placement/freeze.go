@@ -65,7 +65,7 @@ func (p *Placement) PendingFreeze(names, nodes []string) (node string, absent bo
 				continue
 			}
 			// Outcome.Stale is not enough: it is false while a new holder has published nothing.
-			if absent || report == nil || view.Observed != observedMark(view.Desired) {
+			if absent || report == nil || view.Observed != serialDigest(view.Desired) {
 				return node, absent
 			}
 		}

@@ -9,7 +9,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
 )
 
-// TestPendingFreeze: only the holder's mark of this very command confirms a freeze.
+// TestPendingFreeze: only the holder's digest of this very command confirms a freeze.
 func TestPendingFreeze(t *testing.T) {
 	frozen := decide.DesiredState{Serial: 7, Frozen: true}
 	for name, c := range map[string]struct {
@@ -18,8 +18,8 @@ func TestPendingFreeze(t *testing.T) {
 	}{
 		"nothing published":  {0, "alpha"},
 		"no survey yet":      {notObserved, "alpha"},
-		"an earlier command": {observedMark(decide.DesiredState{Serial: 6}), "alpha"},
-		"this command":       {observedMark(frozen), ""},
+		"an earlier command": {serialDigest(decide.DesiredState{Serial: 6}), "alpha"},
+		"this command":       {serialDigest(frozen), ""},
 	} {
 		p := &Placement{
 			Options: Options{Node: "beta"},

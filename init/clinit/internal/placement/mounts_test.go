@@ -61,7 +61,7 @@ func TestRenamedFolder(t *testing.T) {
 			machine: watch.State{Mounts: map[string][]watch.Mount{"web": {{Path: "/app"}}}},
 			index:   index{lines: map[string][]cltab.Line{"web": {{Mode: cltab.Test, Levels: "test,", Command: "mountpoint /app"}}}},
 		}
-		if o := p.mountObstacle("web"); o.What == "" || o.Certain != c.certain {
+		if o := p.mountObstacle("web"); o.Found == "" || o.Certain != c.certain {
 			t.Errorf("%s: %+v", name, o)
 		}
 	}

@@ -18,7 +18,7 @@ import (
 // failure. Each node finds its own obstacles, and publishes them in its report. So clstat shows them before a failover
 // depends on that node, and a node without an obstacle gets a free group first.
 //
-// The zero member.Obstacle means that there is none. Callers test its field What.
+// The zero member.Obstacle means that there is none. Callers test its field Found.
 
 // Checks is the result of the standby checks, with which a child process examines this machine periodically.
 type Checks struct {
@@ -43,7 +43,7 @@ func (p *Placement) SetChecks(c Checks) {
 		// The cause names the line that has failed. VolumesTag is the tag of the generated line that tests the volumes,
 		// and no line of a user can have it.
 		lackedVolume := g.Memory.Failed && strings.Contains(g.Memory.Cause, cltab.VolumesTag)
-		if lackedVolume && !c.Pending && p.machineObstacle(name).What == "" {
+		if lackedVolume && !c.Pending && p.machineObstacle(name).Found == "" {
 			g.Memory = g.Memory.Clear()
 			p.addEvent(g, "its volumes are mounted now")
 			p.Changed()
@@ -74,19 +74,19 @@ func (p *Placement) ownObstacle(name string) member.Obstacle {
 	unable := p.whyUnable(name)
 	switch {
 	case unable != "":
-		return member.Obstacle{Code: "node-unable", What: on + unable, Fix: on + "type clstat --why " + name}
+		return member.Obstacle{Code: "node-unable", Found: on + unable, Fix: on + "type clstat --why " + name}
 	case p.view.Hazard != "":
 		// The start of a group could crash this node. A group that already runs here stays.
 		return member.Obstacle{
 			Code:    "node-unable",
-			What:    on + p.view.Hazard,
+			Found:   on + p.view.Hazard,
 			Fix:     "reboot " + p.Node,
 			Certain: !p.view.Groups[name].Owned,
 		}
 	case g.Memory.Barred || g.Memory.Failed:
 		// If the machine lacks something, that tells the administrator more than the failure does.
 		o := p.machineObstacle(name)
-		if o.What == "" {
+		if o.Found == "" {
 			o = p.failureObstacle(name)
 		}
 		o.Evicted = true
@@ -94,12 +94,12 @@ func (p *Placement) ownObstacle(name string) member.Obstacle {
 	case p.table.Policy(name).Roams && p.network.CutOff():
 		return member.Obstacle{
 			Code:    "node-isolated",
-			What:    "no known connection answers " + p.Node,
+			Found:   "no known connection answers " + p.Node,
 			Fix:     "check the network of " + p.Node,
 			Evicted: true,
 		}
 	case p.shuttingDown:
-		return member.Obstacle{Code: "daemon-stopping", What: "clinit is stopping on " + p.Node, Fix: on + "type clform"}
+		return member.Obstacle{Code: "daemon-stopping", Found: "clinit is stopping on " + p.Node, Fix: on + "type clform"}
 	}
 	return p.machineObstacle(name)
 }
@@ -118,7 +118,7 @@ func (p *Placement) machineObstacle(name string) member.Obstacle {
 		return mount
 	}
 	checked := cmp.Or(p.checks.Obstacles[name], p.checks.Obstacles[""])
-	if checked.What != "" || p.groups[name] == nil {
+	if checked.Found != "" || p.groups[name] == nil {
 		return checked
 	}
 	if path, missing := p.missingVolume(name); missing {
@@ -146,7 +146,7 @@ func (p *Placement) missingVolume(name string) (path string, missing bool) {
 
 // lacksSomething reports whether this machine lacks something for a group, or for one that moves with it.
 func (p *Placement) lacksSomething(name string) bool {
-	hasObstacle := func(other string) bool { return p.machineObstacle(other).What != "" }
+	hasObstacle := func(other string) bool { return p.machineObstacle(other).Found != "" }
 	return slices.ContainsFunc(p.colocationSet(name), hasObstacle)
 }
 
@@ -160,7 +160,7 @@ func (p *Placement) obstacleOn(node, name string) member.Obstacle {
 		} else if report := p.view.Reports[node]; report != nil {
 			o = cmp.Or(report.Obstacles[other], report.Obstacles[""])
 		}
-		if o.What != "" {
+		if o.Found != "" {
 			return o
 		}
 	}
@@ -177,7 +177,7 @@ func (p *Placement) localDownObstacle(local string) member.Obstacle {
 	return member.Obstacle{
 		Code:    "local-group-down",
 		Subject: local,
-		What:    "group " + local + " is down on " + p.Node,
+		Found:   "group " + local + " is down on " + p.Node,
 		Fix:     "on " + p.Node + ", type " + fix,
 		Evicted: true,
 		Certain: true,
@@ -189,15 +189,15 @@ func (p *Placement) failureObstacle(name string) member.Obstacle {
 	return member.Obstacle{
 		Code:    problemcode.GroupFailedThere,
 		Subject: name,
-		What:    fmt.Sprintf("%s has failed on %s: %s", name, p.Node, p.groups[name].Memory.Cause),
+		Found:   fmt.Sprintf("%s has failed on %s: %s", name, p.Node, p.groups[name].Memory.Cause),
 		Fix:     "on " + p.Node + ", correct the cause, and type clinit clear " + name,
 	}
 }
 
 func absentObstacle(node string) member.Obstacle {
-	return member.Obstacle{Code: "node-absent", What: "node " + node + " is not there", Fix: "start " + node + ", and clinit on it"}
+	return member.Obstacle{Code: "node-absent", Found: "node " + node + " is not there", Fix: "start " + node + ", and clinit on it"}
 }
 
 func drainedObstacle(node string) member.Obstacle {
-	return member.Obstacle{Code: "node-drained", What: node + " is drained", Fix: "clinit undrain " + node}
+	return member.Obstacle{Code: "node-drained", Found: node + " is drained", Fix: "clinit undrain " + node}
 }

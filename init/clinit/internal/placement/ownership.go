@@ -133,7 +133,7 @@ func (p *Placement) trackFailover(name string) {
 	if view.Abandoned {
 		why = g.lastOwner + " has died, or has lost the cluster"
 	} else if o := p.obstacleOn(g.lastOwner, name); o.Evicted {
-		why = o.What
+		why = o.Found
 	}
 	if why != "" {
 		g.failover = member.Failover{From: g.lastOwner, Why: why, Time: p.Now()}

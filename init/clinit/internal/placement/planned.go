@@ -75,7 +75,7 @@ func (p *Placement) MayMove(name, node string) error {
 		case anyNode && drained: // the member refuses a named node that is drained
 			why = cannotMove(name, to, drainedObstacle(to))
 		case stopsService && slices.Contains(p.view.Hung, to):
-			why = cannotMove(name, to, member.Obstacle{What: "clinit on " + to + " is stopped or hangs", Fix: "restart it there"})
+			why = cannotMove(name, to, member.Obstacle{Found: "clinit on " + to + " is stopped or hangs", Fix: "restart it there"})
 		default:
 			why = p.whyNoMove(name, to)
 			if why == "" && stopsService {
@@ -131,7 +131,7 @@ func (p *Placement) whyNoMove(name, to string) string {
 
 // whyNoStop returns why a working service must not be stopped for a move to a present node, or "".
 func (p *Placement) whyNoStop(name, to string) string {
-	if refusal := p.refusalOn(to, name); refusal.What != "" {
+	if refusal := p.refusalOn(to, name); refusal.Found != "" {
 		return cannotMove(name, to, refusal)
 	}
 	// A different table may not let the node run the group. Its daemon says what the table allows, but a few
@@ -139,13 +139,13 @@ func (p *Placement) whyNoStop(name, to string) string {
 	report := p.view.Reports[to]
 	saysWhatItAllows := report != nil && report.Allowed != nil
 	if p.hasOtherTable(to) && !saysWhatItAllows {
-		return cannotMove(name, to, member.Obstacle{What: to + " has a different table", Fix: tableFix})
+		return cannotMove(name, to, member.Obstacle{Found: to + " has a different table", Fix: tableFix})
 	}
 	// A node with an obstacle may try, as long as the group can return to its owner after a failure.
 	obstacle := p.obstacleOn(to, name)
 	wayBack := p.refusalOn(p.view.Groups[name].Holder, name)
-	if obstacle.What != "" && wayBack.What != "" {
-		return cannotMove(name, to, obstacle) + ". If it failed there, it could not return: " + wayBack.What
+	if obstacle.Found != "" && wayBack.Found != "" {
+		return cannotMove(name, to, obstacle) + ". If it failed there, it could not return: " + wayBack.Found
 	}
 	return ""
 }
@@ -156,10 +156,10 @@ func (p *Placement) whyMoveWaits(name, to string, refusal *UnreadyError) string 
 	o := member.Obstacle{Fix: "try again in a minute"}
 	switch {
 	case to != p.Node && p.view.Reports[to] == nil:
-		o.What = to + " has not reported its state yet"
+		o.Found = to + " has not reported its state yet"
 		refusal.Unreported = true
 	case p.isUnchecked(to):
-		o.What = to + " has not checked yet whether it can run the group"
+		o.Found = to + " has not checked yet whether it can run the group"
 		refusal.Unsure = true
 	default:
 		return ""
@@ -168,7 +168,7 @@ func (p *Placement) whyMoveWaits(name, to string, refusal *UnreadyError) string 
 }
 
 func cannotMove(name, to string, o member.Obstacle) string {
-	return fmt.Sprintf("group %s cannot move to %s: %s; %s", name, to, o.What, o.Fix)
+	return fmt.Sprintf("group %s cannot move to %s: %s; %s", name, to, o.Found, o.Fix)
 }
 
 func splitRefusal(name string) string {
@@ -245,7 +245,7 @@ func (p *Placement) whyNowhereToGo(name, node string, othersDrained []string) (w
 	}
 	for _, b := range blocked {
 		if b.Node != node {
-			reasons = append(reasons, b.What+"; fix: "+b.Fix)
+			reasons = append(reasons, b.Found+"; fix: "+b.Fix)
 		}
 	}
 	for _, other := range ready {
@@ -289,7 +289,7 @@ func (p *Placement) WhyUnready(name, node string) string {
 	ready, blocked := p.candidates(name, p.Drained())
 	for _, b := range blocked {
 		if b.Node == node {
-			return b.What + "; fix: " + b.Fix
+			return b.Found + "; fix: " + b.Fix
 		}
 	}
 	if why := withFix(p.refusalOn(node, name)); why != "" {

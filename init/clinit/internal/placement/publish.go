@@ -43,7 +43,7 @@ func (p *Placement) Publish() {
 			Trouble:  g.outcome.Trouble,
 			Steady:   g.outcome.Steady,
 			Crashes:  g.outcome.Crashes,
-			Observed: max(g.ack.mark, notObserved),
+			Observed: max(g.ack.digest, notObserved),
 			Guest:    p.IsGuest(name),
 			Offer:    g.offer,
 		}
@@ -123,7 +123,7 @@ func (p *Placement) report() *member.Report {
 		if g.Home.Node != "" {
 			report.Homes[name] = g.Home.Node
 		}
-		if o := p.ownObstacle(name); o.What != "" && p.table.Policy(name).Allows(p.Node) {
+		if o := p.ownObstacle(name); o.Found != "" && p.table.Policy(name).Allows(p.Node) {
 			report.Obstacles[name] = o
 		}
 		if g.failover.From != "" {
@@ -134,27 +134,27 @@ func (p *Placement) report() *member.Report {
 }
 
 // acknowledgement is how far the owner of a group has answered the last command for it. Each command gives the group's
-// desired state a new serial. The owner then has the engine survey the machine, and afterwards publishes a mark of
-// that serial. Without the mark, a --wait on another node could answer from a status that is older than its command.
+// desired state a new serial. The owner then has the engine survey the machine, and afterwards publishes a digest of
+// that serial. Without the digest, a --wait on another node could answer from a status that is older than its command.
 type acknowledgement struct {
 	serial uint64 // of the last desired state
 	survey uint64 // the survey that was requested after it; 0: none
-	mark   byte   // the observedMark of the last desired state whose survey has finished
+	digest byte   // the serialDigest of the last desired state whose survey has finished
 }
 
 // notObserved is published until this node has surveyed its machine. It is not 0, which means that no details have been read.
 const notObserved = 1
 
-// observedMark reduces the serial of a desired state to one byte. Two states most likely get different marks. The
+// serialDigest reduces the serial of a desired state to one byte. Two states most likely get different digests. The
 // result is always greater than notObserved, because 0 and notObserved are reserved. 251 is a prime that is small
 // enough for that.
-func observedMark(w decide.DesiredState) byte { return byte(w.Serial%251) + notObserved + 1 }
+func serialDigest(w decide.DesiredState) byte { return byte(w.Serial%251) + notObserved + 1 }
 
 // acknowledge advances the acknowledgement of a group. It reports whether the survey is still pending.
 func (p *Placement) acknowledge(name string) (pending bool) {
 	ack, view := &p.groups[name].ack, p.view.Groups[name]
 	if !view.Owned || !view.Known {
-		ack.mark = notObserved
+		ack.digest = notObserved
 		ack.survey = 0
 		return false
 	}
@@ -165,8 +165,8 @@ func (p *Placement) acknowledge(name string) (pending bool) {
 	if !p.Engine.Surveyed(ack.survey) {
 		return true
 	}
-	if mark := observedMark(view.Desired); ack.mark != mark {
-		ack.mark = mark
+	if digest := serialDigest(view.Desired); ack.digest != digest {
+		ack.digest = digest
 		p.Changed()
 	}
 	return false

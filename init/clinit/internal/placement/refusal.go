@@ -23,9 +23,9 @@ func (p *Placement) nodeRefusal() member.Obstacle {
 	on := "on " + p.Node + ", "
 	switch {
 	case p.shuttingDown:
-		return member.Obstacle{What: "clinit is stopping on " + p.Node, Fix: on + "type clform"}
+		return member.Obstacle{Found: "clinit is stopping on " + p.Node, Fix: on + "type clform"}
 	case p.view.Hazard != "": // the start of a group could crash this node
-		return member.Obstacle{What: on + p.view.Hazard, Fix: "reboot " + p.Node}
+		return member.Obstacle{Found: on + p.view.Hazard, Fix: "reboot " + p.Node}
 	}
 	return member.Obstacle{}
 }
@@ -43,13 +43,13 @@ func (p *Placement) groupRefusal(name string) member.Obstacle {
 	askWhy := on + "type clstat --why " + name
 	switch {
 	case unable != "":
-		return member.Obstacle{What: on + unable, Fix: askWhy}
+		return member.Obstacle{Found: on + unable, Fix: askWhy}
 	case g.Memory.Barred || g.inBackoff:
 		return p.failureObstacle(name)
 	case !owned && here.Stuck:
-		return member.Obstacle{What: "group " + name + " has left processes on " + p.Node + " that cannot be stopped", Fix: askWhy}
+		return member.Obstacle{Found: "group " + name + " has left processes on " + p.Node + " that cannot be stopped", Fix: askWhy}
 	case !owned && here.Stray != "":
-		return member.Obstacle{What: here.Stray + " is active on " + p.Node + " without its group", Fix: on + "stop or remove it"}
+		return member.Obstacle{Found: here.Stray + " is active on " + p.Node + " without its group", Fix: on + "stop or remove it"}
 	}
 	return p.restartRefusal(name)
 }
@@ -58,11 +58,11 @@ func (p *Placement) groupRefusal(name string) member.Obstacle {
 func (p *Placement) restartRefusal(name string) member.Obstacle {
 	on := "on " + p.Node + ", "
 	if p.view.Hazard != "" {
-		return member.Obstacle{What: on + p.view.Hazard, Fix: "reboot " + p.Node}
+		return member.Obstacle{Found: on + p.view.Hazard, Fix: "reboot " + p.Node}
 	}
 	// The libvirt hook is what keeps a guest from running twice.
 	if p.IsGuest(name) && !p.Engine.ProtectsGuests() {
-		return member.Obstacle{What: on + "the libvirt hook is not enabled", Fix: on + "type o2cb_ctl libvirt enable"}
+		return member.Obstacle{Found: on + "the libvirt hook is not enabled", Fix: on + "type o2cb_ctl libvirt enable"}
 	}
 	// Below a mount that covers its volume, the group would write to the wrong disk.
 	for _, f := range p.machine.VolumeFaults[name] {
@@ -76,7 +76,7 @@ func (p *Placement) restartRefusal(name string) member.Obstacle {
 		isLocal := p.groups[other] == nil
 		matters := isLocal || p.view.Groups[name].Owned
 		if matters && p.mayOccupy(other) {
-			return member.Obstacle{What: p.Node + " runs the conflicting group " + other, Fix: on + "type clinit stop " + other}
+			return member.Obstacle{Found: p.Node + " runs the conflicting group " + other, Fix: on + "type clinit stop " + other}
 		}
 	}
 	return member.Obstacle{}
@@ -111,12 +111,12 @@ func (p *Placement) reportRefusals(report *member.Report) {
 		p.reportTable(report)
 	}
 	report.Refusals = make(map[string]member.Obstacle)
-	if o := p.nodeRefusal(); o.What != "" {
+	if o := p.nodeRefusal(); o.Found != "" {
 		report.Refusals[""] = o // it concerns all groups
 		return
 	}
 	for name := range p.groups {
-		if o := p.groupRefusal(name); o.What != "" {
+		if o := p.groupRefusal(name); o.Found != "" {
 			report.Refusals[name] = o
 		}
 	}
@@ -151,7 +151,7 @@ func (p *Placement) refusalOn(node, name string) member.Obstacle {
 		if !p.works(other) {
 			continue
 		}
-		if o := p.singleRefusalOn(node, other); o.What != "" {
+		if o := p.singleRefusalOn(node, other); o.Found != "" {
 			return o
 		}
 	}
@@ -162,8 +162,8 @@ func (p *Placement) refusalOn(node, name string) member.Obstacle {
 func (p *Placement) singleRefusalOn(node, name string) member.Obstacle {
 	if !p.table.Policy(name).Allows(node) {
 		return member.Obstacle{
-			What: "the setting \"only\" of group " + name + " does not name " + node,
-			Fix:  "add it in " + p.Table + ", and type clbuild",
+			Found: "the setting \"only\" of group " + name + " does not name " + node,
+			Fix:   "add it in " + p.Table + ", and type clbuild",
 		}
 	}
 	if node == p.Node {
@@ -196,7 +196,7 @@ func (p *Placement) failbackRefusal(name string) member.Obstacle {
 		}
 	}
 	if conflict := p.conflictOn(p.Node, name); conflict != "" {
-		return member.Obstacle{What: p.Node + " has the conflicting group " + conflict, Fix: "move or stop that one first"}
+		return member.Obstacle{Found: p.Node + " has the conflicting group " + conflict, Fix: "move or stop that one first"}
 	}
 	return p.refusalOn(p.Node, name)
 }
@@ -204,13 +204,13 @@ func (p *Placement) failbackRefusal(name string) member.Obstacle {
 const tableFix = "on the node with the right table, type clbuild"
 
 func tableObstacle(node, name string) member.Obstacle {
-	return member.Obstacle{What: "the table on " + node + " does not let it run group " + name, Fix: tableFix}
+	return member.Obstacle{Found: "the table on " + node + " does not let it run group " + name, Fix: tableFix}
 }
 
 // withFix returns an obstacle as a message, or "" if there is none.
 func withFix(o member.Obstacle) string {
-	if o.What == "" {
+	if o.Found == "" {
 		return ""
 	}
-	return o.What + "; fix: " + o.Fix
+	return o.Found + "; fix: " + o.Fix
 }

@@ -42,9 +42,9 @@ func (p *Placement) candidates(name string, drained []string) (ready []string, b
 		case len(v.Split) > 0:
 			// No node starts a group, because it may already run in the other part of the lock domain.
 			split := member.Obstacle{
-				Code: "domain-split",
-				What: "the lock domain is split",
-				Fix:  "type clstat, and follow its advice",
+				Code:  "domain-split",
+				Found: "the lock domain is split",
+				Fix:   "type clstat, and follow its advice",
 			}
 			blocked = append(blocked, Blocked{Obstacle: split, Node: node})
 		case !slices.Contains(v.Present, node):
@@ -53,7 +53,7 @@ func (p *Placement) candidates(name string, drained []string) (ready []string, b
 			// It is in neither list. clstat reports a hung daemon once, and not for each group.
 		case slices.Contains(drained, node):
 			blocked = append(blocked, Blocked{Obstacle: drainedObstacle(node), Node: node})
-		case obstacle.What != "":
+		case obstacle.Found != "":
 			blocked = append(blocked, Blocked{Obstacle: obstacle, Node: node})
 		default:
 			if other := p.conflictOn(node, name); other != "" {
@@ -65,9 +65,9 @@ func (p *Placement) candidates(name string, drained []string) (ready []string, b
 	}
 	if node := p.unknownNode(name); node != "" {
 		unknown := member.Obstacle{
-			Code: "unknown-node",
-			What: `the setting "only" names ` + node + ", which is not a node of the cluster",
-			Fix:  "correct the name in " + p.Table + " on all nodes",
+			Code:  "unknown-node",
+			Found: `the setting "only" names ` + node + ", which is not a node of the cluster",
+			Fix:   "correct the name in " + p.Table + " on all nodes",
 		}
 		blocked = append(blocked, Blocked{Obstacle: unknown, Node: node})
 	}
@@ -82,7 +82,7 @@ func conflictObstacle(node, other string) member.Obstacle {
 	return member.Obstacle{
 		Code:    "group-conflict",
 		Subject: other,
-		What:    node + " has the conflicting group " + other,
+		Found:   node + " has the conflicting group " + other,
 		Fix:     "add a node, or remove the setting conflicts",
 	}
 }

@@ -78,7 +78,7 @@ func (w *world) startDaemon(n *node) {
 			d.engine.RequestLevel(groupNames[g], "run")
 		}
 	}
-	w.markEvent()
+	w.noteEvent()
 }
 
 // newPlacement creates the placement.
@@ -176,7 +176,7 @@ func (d *daemon) settle() {
 	if d.doomed != 0 {
 		d.w.tell("%s: the daemon is killed before it acts", d.n.name)
 		d.w.killDaemon(d.n, d.doomed)
-		d.w.markEvent()
+		d.w.noteEvent()
 		return
 	}
 	d.engine.Commit()
@@ -222,7 +222,7 @@ func (d *daemon) finish() {
 	if w.killDaemon(n, w.between(20, 600)); !stuck {
 		n.state = nil
 	}
-	w.markEvent()
+	w.noteEvent()
 }
 
 // killDaemon ends a daemon and nothing else. To save time, the state file is encoded only now.

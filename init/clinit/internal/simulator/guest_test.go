@@ -155,7 +155,7 @@ func (w *world) install(i int, text string) {
 // pass lets time pass after an event.
 func (w *world) pass(t *testing.T, length time.Duration) {
 	t.Helper()
-	w.markEvent()
+	w.noteEvent()
 	for until := w.now + length; w.now < until; w.now += time.Second {
 		w.calm = 0
 		w.step()

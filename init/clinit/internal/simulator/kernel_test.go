@@ -125,7 +125,7 @@ func (w *world) stepHeartbeats() {
 			w.declareDead(i)
 		case n.up && !n.member && n.slow == 0 && w.now >= max(n.upAt, n.heartbeatAt)+onlineAfter:
 			n.member, n.partitionedAt = true, 0
-			w.markEvent()
+			w.noteEvent()
 			w.tell("node%d is in the cluster", i)
 		}
 	}

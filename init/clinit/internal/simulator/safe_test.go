@@ -177,7 +177,7 @@ func (d *daemon) observe() {
 		case since != 0:
 			if x.stopping[g] = 0; w.now > since+slowStop {
 				w.counts["slow stops"]++
-				w.markEvent()
+				w.noteEvent()
 			}
 		}
 	}

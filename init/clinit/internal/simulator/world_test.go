@@ -259,11 +259,11 @@ func (w *world) powerOff(i int, why string, back time.Duration) {
 	n.machine = machine{w: w, n: n, ailments: n.ailments}
 	n.stopped, n.hung = nil, false
 	n.state, n.heartbeatLost, n.blockedAt, n.stalled = nil, false, 0, ""
-	w.markEvent()
+	w.noteEvent()
 }
 
-// markEvent notes that something has come from outside: now everything needs time to settle.
-func (w *world) markEvent() {
+// noteEvent notes that something has come from outside: now everything needs time to settle.
+func (w *world) noteEvent() {
 	w.event, w.changed = w.now, true
 	for g := range w.groups {
 		s := &w.groups[g]
@@ -286,7 +286,7 @@ func (w *world) step() {
 			w.after = append(w.after[:x], w.after[x+1:]...)
 			x--
 			l.do()
-			w.markEvent()
+			w.noteEvent()
 		}
 	}
 	w.stepHeartbeats()
@@ -301,7 +301,7 @@ func (w *world) step() {
 			}
 			w.tell("node%d starts", i)
 			n.up, n.upAt, n.startsAt = true, w.now, w.now+w.between(5, 25)
-			w.markEvent()
+			w.noteEvent()
 		}
 		if !n.up {
 			continue
@@ -395,7 +395,7 @@ func (w *world) play(until time.Duration) {
 			}
 			w.recordPresence()
 			w.injectFault()
-			w.markEvent()
+			w.noteEvent()
 			w.calm = 0
 			w.fault = w.now + time.Second + time.Duration(w.rng.ExpFloat64()*float64(w.gap)).Truncate(time.Second)
 			if w.rng.IntN(5) == 0 { // misfortunes seldom come singly

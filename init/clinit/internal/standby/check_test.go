@@ -50,9 +50,9 @@ func TestCheck(t *testing.T) {
 		{"an NFS package", "web:a:run,:wait:/bin/sh -c true\nweb:b:run,:wait:hanfs start no-such-package || true", "no-such-package.conf", "on beta, "},
 	} {
 		found := Check(t.Context(), Request{Node: "beta", Path: "cltab", Text: c.lines + "\n:::cluster:web\n"}).Obstacles
-		if o := found["web"]; (len(found) == 0) != (c.what == "") || !strings.Contains(o.What, c.what) || !strings.Contains(o.Fix, c.fix) {
+		if o := found["web"]; (len(found) == 0) != (c.what == "") || !strings.Contains(o.Found, c.what) || !strings.Contains(o.Fix, c.fix) {
 			t.Errorf("%s: %+v, want %q and %q", c.name, found, c.what, c.fix)
-		} else if o.What != "" && o.Code == "" {
+		} else if o.Found != "" && o.Code == "" {
 			t.Errorf("%s has no code: %+v", c.name, o)
 		}
 	}
@@ -67,7 +67,7 @@ func TestPrivate(t *testing.T) {
 	} {
 		text := "web:a:run,:respawn:" + command + "\n:::cluster:web\n"
 		o := Check(t.Context(), Request{Node: "beta", Path: "cltab", Text: text, Private: true}).Obstacles["web"]
-		if o.What != want || strings.Contains(o.Fix, "SECRET") {
+		if o.Found != want || strings.Contains(o.Fix, "SECRET") {
 			t.Errorf("%s: %+v", command, o)
 		}
 	}

@@ -93,8 +93,8 @@ func (w Watcher) Watch(ctx context.Context) {
 				continue // the cause is the cluster, not this node
 			}
 			result.Obstacles = map[string]member.Obstacle{"": {Code: "standby-check-failed",
-				What: fmt.Sprintf("the checks on %s have failed: %v", r.Node, err),
-				Fix:  "on " + r.Node + ", type clinit check"}}
+				Found: fmt.Sprintf("the checks on %s have failed: %v", r.Node, err),
+				Fix:   "on " + r.Node + ", type clinit check"}}
 		}
 		w.OnResult(r, result)
 		due = time.Now().Add(readyInterval)
