@@ -118,7 +118,7 @@ func (m *Manager) configuredCluster(name string) (*cluster.Cluster, conf.Finding
 	if err != nil {
 		return nil, findings, err
 	}
-	c, err = m.markLocal(c)
+	c, err = m.withLocalNode(c)
 	return c, findings, err
 }
 
@@ -156,16 +156,16 @@ func CheckHost(o Options, file *conf.File) error {
 	if err != nil {
 		return nil // no cluster, or several
 	}
-	_, err = m.markLocal(c)
+	_, err = m.withLocalNode(c)
 	if e, is := errors.AsType[*LocalAddressError](err); is && !e.Node.Address.IsValid() {
 		return nil // the file's findings report the address
 	}
 	return err
 }
 
-// markLocal returns a copy of c with its local node marked. It fails if this host does not have
+// withLocalNode returns a copy of c with its local node marked. It fails if this host does not have
 // that node's address.
-func (m *Manager) markLocal(c *cluster.Cluster) (*cluster.Cluster, error) {
+func (m *Manager) withLocalNode(c *cluster.Cluster) (*cluster.Cluster, error) {
 	local, err := m.local(c)
 	if err != nil {
 		return nil, err
@@ -177,9 +177,9 @@ func (m *Manager) markLocal(c *cluster.Cluster) (*cluster.Cluster, error) {
 	if !onHost(hosts, local.Address) && !procfs.New(m.root).Image() { // an image has no addresses yet
 		return nil, &LocalAddressError{Node: *local, Hosts: hosts}
 	}
-	marked := c.Clone()
-	marked.Node(local.Name).Local = true
-	return marked, nil
+	withLocal := c.Clone()
+	withLocal.Node(local.Name).Local = true
+	return withLocal, nil
 }
 
 // LocalNode returns this machine's node in the configuration, as [Manager.Online] would choose it.

@@ -107,7 +107,7 @@ func (m *Manager) StopHeartbeat(ctx context.Context, target string) (region stri
 	if err != nil {
 		return "", false, fmt.Errorf("stop heartbeat: %w", err)
 	}
-	if m.notifyOfWait != nil && startlock.IsClaimed(m.root, region) {
+	if m.notifyOfWait != nil && startlock.IsHeld(m.root, region) {
 		m.notifyOfWait("waiting for the end of a mount or a start of " + region)
 	}
 	stopped, err = keeper.Stop(ctx, name, region, heartbeat.Persistent)

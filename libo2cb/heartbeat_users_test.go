@@ -116,7 +116,7 @@ func TestStopBesideAMount(t *testing.T) {
 		notified = true
 		endMount()
 	}})
-	_, endMount, err := startlock.Claim(ctx, root, region)
+	_, endMount, err := startlock.Take(ctx, root, region)
 	fixture.Must(t, err)
 	defer endMount()
 	if err := m.ReleaseHeartbeat(ctx, region); err != nil || notified {

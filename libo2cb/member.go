@@ -56,12 +56,12 @@ func (m *Manager) AddNode(ctx context.Context, clusterName string, n cluster.Nod
 		if have == nil || have.Name != clusterName {
 			return nil, notOnline(clusterName, have)
 		}
-		marked, err := m.markIfLocal(n)
-		if err != nil || slices.Contains(have.Nodes, marked) {
+		withLocal, err := m.withLocalSet(n)
+		if err != nil || slices.Contains(have.Nodes, withLocal) {
 			return have, err
 		}
 		want := *have
-		want.Nodes = append(slices.Clone(have.Nodes), marked)
+		want.Nodes = append(slices.Clone(have.Nodes), withLocal)
 		return &want, nil
 	}, commit)
 }
@@ -103,16 +103,16 @@ func notOnline(name string, have *cluster.Cluster) error {
 	return e
 }
 
-// markIfLocal returns n, marked when it is the node of this machine.
-func (m *Manager) markIfLocal(n cluster.Node) (cluster.Node, error) {
+// withLocalSet returns n, marked when it is the node of this machine.
+func (m *Manager) withLocalSet(n cluster.Node) (cluster.Node, error) {
 	n.Local = false
 	// Look for the local node in a cluster that has only n. If it is not found there, n is another machine.
-	marked, err := m.markLocal(&cluster.Cluster{Nodes: []cluster.Node{n}})
+	withLocal, err := m.withLocalNode(&cluster.Cluster{Nodes: []cluster.Node{n}})
 	if errors.Is(err, cluster.ErrNoLocalNode) || errors.As(err, new(*UnknownNodeError)) {
 		return n, nil
 	}
 	if err != nil {
 		return n, err
 	}
-	return marked.Nodes[0], nil
+	return withLocal.Nodes[0], nil
 }

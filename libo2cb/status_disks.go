@@ -49,7 +49,7 @@ func ReadBeatingFrom(ctx context.Context, c *ClusterStatus, open func(device, re
 		}
 	}
 	wait.Wait()
-	markLive(c)
+	deriveLive(c)
 }
 
 // readRegion reads one region. If the kernel has already listed the live nodes, a single read is enough. That read
@@ -129,9 +129,9 @@ func recentHeartbeats(ctx context.Context, reader *beat.BlockReader) (beat.Seen,
 	return seen, err
 }
 
-// markLive sets Live for the nodes whose state the kernel did not report. A node is live if it writes heartbeats
+// deriveLive sets Live for the nodes whose state the kernel did not report. A node is live if it writes heartbeats
 // to any region. Otherwise it is dead, unless it is only late or a region could not be read.
-func markLive(c *ClusterStatus) {
+func deriveLive(c *ClusterStatus) {
 	allRead := len(c.Regions) > 0
 	var beating, late []int
 	for _, r := range c.Regions {

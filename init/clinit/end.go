@@ -65,7 +65,7 @@ func haltLeftGroups(c Config, saved *state, cause error) error {
 
 // lostStateError returns why End cannot stop the groups, or nil if a daemon is running.
 func (c Config) lostStateError() error {
-	lock, err := control.Claim(c.Dir, lockName)
+	lock, err := control.Lock(c.Dir, lockName)
 	if errors.Is(err, unix.EWOULDBLOCK) {
 		return nil
 	}

@@ -15,7 +15,7 @@ import (
 func TestStoppedWaitsForLock(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, "")
-	lock, err := control.Claim(r.config.Dir, lockName)
+	lock, err := control.Lock(r.config.Dir, lockName)
 	do(t, err)
 	defer lock.Close()
 	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)

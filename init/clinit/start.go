@@ -24,7 +24,7 @@ const lockName = "lock"
 
 // lockDir makes this the only daemon in its directory. Two daemons would both run the groups of the state file.
 func (d *daemon) lockDir() error {
-	lock, err := control.Claim(d.Dir, lockName)
+	lock, err := control.Lock(d.Dir, lockName)
 	if errors.Is(err, unix.EWOULDBLOCK) {
 		return fmt.Errorf("%w in %s", ErrRunning, d.Dir)
 	}

@@ -22,9 +22,9 @@ import (
 	"github.com/o2cb-go/o2cb/internal/smallfile"
 )
 
-// Claim creates dir and makes this process the only daemon in it, until the returned file is
+// Lock creates dir and makes this process the only daemon in it, until the returned file is
 // closed. It fails with unix.EWOULDBLOCK if another daemon is running. See [lockfile.LockSole].
-func Claim(dir, name string) (*os.File, error) {
+func Lock(dir, name string) (*os.File, error) {
 	if err := smallfile.MakeDirectories(dir); err != nil {
 		return nil, err
 	}

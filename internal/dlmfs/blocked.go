@@ -15,27 +15,27 @@ import (
 // A program that reads the file of a lease, such as a backup, leaves a shared lock cached on its node. The kernel
 // then refuses the lease to the candidates of all other nodes.
 //
-// This file leaves two signs for o2cb_ctl. A BlockedTag shows where that has happened. MarkRefused shows where it
+// This file leaves two signs for o2cb_ctl. A BlockedTag shows where that has happened. RecordRefusal shows where it
 // may have happened.
 
-// refusedTime is the modification time, in seconds since 1970, that marks the file of a lease that was refused to
+// refusedTime is the modification time, in seconds since 1970, that identifies the file of a lease that was refused to
 // this node. Nothing else distinguishes that file from the file of an ordinary lock. A time is used and not a mode,
 // because a chmod neither sets nor clears it, and dlmfs never changes it.
 const refusedTime = 1
 
-// MarkRefused gives the file of a lease in the open directory dir the time refusedTime. It ignores errors: the call
+// RecordRefusal gives the file of a lease in the open directory dir the time refusedTime. It ignores errors: the call
 // fails for the file of another user, but that user has then set the time.
-func MarkRefused(dir int, lease string) {
+func RecordRefusal(dir int, lease string) {
 	_ = unix.UtimesNanoAt(dir, lease, []unix.Timespec{{Sec: refusedTime}, {Sec: refusedTime}}, unix.AT_SYMLINK_NOFOLLOW)
 }
 
-// IsRefused reports whether MarkRefused has marked a file.
+// IsRefused reports whether RecordRefusal was called for a file.
 func IsRefused(path string) bool {
 	info, err := os.Lstat(path)
 	return err == nil && info.ModTime().Equal(time.Unix(refusedTime, 0))
 }
 
-// RefusedLeases returns the files in a domain's directory that MarkRefused has marked.
+// RefusedLeases returns the files in a domain's directory for which RecordRefusal was called.
 func RefusedLeases(domain string) (leases []string, err error) {
 	names, err := allNames(domain)
 	for _, name := range names {

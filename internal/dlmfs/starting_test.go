@@ -15,13 +15,13 @@ import (
 	"github.com/o2cb-go/o2cb/internal/fixture"
 )
 
-func TestStartingMark(t *testing.T) {
+func TestBlockJoins(t *testing.T) {
 	root := t.TempDir()
 	fixture.Write(t, root, map[string]string{startingFile: ""})
-	first, second := MarkStarting(root), MarkStarting(root)
+	first, second := BlockJoins(root), BlockJoins(root)
 	first()
 	if !IsStarting(root) {
-		t.Error("the mark has ended with the first of two starts")
+		t.Error("the joins are allowed after the first of two starts")
 	}
 	second()
 
@@ -33,7 +33,7 @@ func TestStartingMark(t *testing.T) {
 	if err := unix.FcntlFlock(reader.Fd(), unix.F_OFD_SETLK, &unix.Flock_t{Type: unix.F_RDLCK}); err != nil {
 		t.Fatal(err)
 	}
-	defer MarkStarting(root)() // a user's lock must not block a start
+	defer BlockJoins(root)() // a user's lock must not block a start
 	if IsStarting(root) {
 		t.Error("a user's lock blocks the joins")
 	}
@@ -54,7 +54,7 @@ func TestAwaitStartedKeepsDeadline(t *testing.T) {
 	}
 	defer writer.Close()
 	defer time.AfterFunc(time.Minute, func() { writer.Close() }).Stop()
-	defer MarkStarting(root)()
+	defer BlockJoins(root)()
 
 	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 	defer cancel()

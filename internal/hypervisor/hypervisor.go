@@ -10,9 +10,9 @@ import (
 	"strings"
 )
 
-// markers maps files of the kernel to the strings in them that indicate a virtual machine.
+// signs maps files of the kernel to the strings in them that indicate a virtual machine.
 // Only x86 has a hypervisor flag in cpuinfo.
-func markers() map[string][]string {
+func signs() map[string][]string {
 	return map[string][]string{
 		"proc/cpuinfo":                  {" hypervisor", "User Mode Linux"},
 		"proc/sysinfo":                  {"VM00 "}, // z/VM and KVM on s390
@@ -31,11 +31,11 @@ func IsGuest(root string) bool {
 		text, _ := os.ReadFile(filepath.Join(root, file)) // most machines lack most of the files
 		return slices.ContainsFunc(words, func(word string) bool { return strings.Contains(string(text), word) })
 	}
-	// Xen's control domain and the bare-metal machines of a cloud have the same markers as guests.
+	// Xen's control domain and the bare-metal machines of a cloud have the same signs as guests.
 	if has("proc/xen/capabilities", "control_d") || has("sys/class/dmi/id/product_name", ".metal") {
 		return false
 	}
-	for file, words := range markers() {
+	for file, words := range signs() {
 		if has(file, words...) {
 			return true
 		}

@@ -77,8 +77,8 @@ func (p MountPoint) Pending() bool {
 	return errors.Is(ownErr, fs.ErrNotExist) && errors.Is(allErr, fs.ErrNotExist)
 }
 
-// Claim makes the caller the only process that waits for p, until it closes the file.
-func (p MountPoint) Claim() (*os.File, error) {
+// Lock makes the caller the only process that waits for p, until it closes the file.
+func (p MountPoint) Lock() (*os.File, error) {
 	return lockfile.Take(func() (*os.File, error) { return p.open("waiting") }, lockfile.LockSole)
 }
 
@@ -96,7 +96,7 @@ const (
 	Unmounted       = "unmounted" // by all other nodes, so only an administrator can end the wait
 )
 
-// Announce records what the process with the claim waits for. The event has its own file, because a waiting mount of
+// Announce records what the process that has called Lock waits for. The event has its own file, because a waiting mount of
 // 0.6.0 outlives the upgrade. The two files can become one after 0.7.0.
 func (p MountPoint) Announce(w Wait) error {
 	return errors.Join(os.WriteFile(p.file("reason"), []byte(w.Reason), 0o600),

@@ -48,7 +48,7 @@ func TestStop(t *testing.T) {
 // TestWaitsFor: the text of a process that has ended promises nothing.
 func TestWaitsFor(t *testing.T) {
 	p := MountPoint{newRoot(t), "/srv"}
-	claim, err := p.Claim()
+	waitLock, err := p.Lock()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -56,7 +56,7 @@ func TestWaitsFor(t *testing.T) {
 	if err := p.Announce(want); err != nil || p.WaitsFor() != want {
 		t.Errorf("%q, %v", p.WaitsFor(), err)
 	}
-	claim.Close()
+	waitLock.Close()
 	if got := p.WaitsFor(); got != (Wait{}) {
 		t.Errorf("without a process: %q", got)
 	}

@@ -21,8 +21,8 @@ var ErrNoKernel = errors.New("no kernel runs")
 // maxLinks is the limit of filepath.EvalSymlinks. The kernel's is lower.
 const maxLinks = 255
 
-// loopMark follows the name of a link that leads into a loop. Its NUL makes every system call fail.
-const loopMark = "\x00 (a loop of symbolic links)"
+// loopSuffix follows the name of a link that leads into a loop. Its NUL makes every system call fail.
+const loopSuffix = "\x00 (a loop of symbolic links)"
 
 // Join is like filepath.Join, but applies [Confine] to the result.
 func Join(root string, names ...string) string {
@@ -100,7 +100,7 @@ func resolve(root, name string) (resolved string, leaves bool) {
 			continue
 		}
 		if links++; links > maxLinks {
-			return next + loopMark, leaves
+			return next + loopSuffix, leaves
 		}
 		if filepath.IsAbs(target) {
 			resolved, leaves = "/", true

@@ -4,7 +4,7 @@
 // other. The kernel keeps semaphores in sets, and a program finds a set by a numeric key. See semget(2), semop(2)
 // and semctl(2).
 //
-// Any user can claim a key first, so this package uses only sets that no user except root or the
+// Any user can take a key first, so this package uses only sets that no user except root or the
 // current one can change. Own replaces other sets.
 //
 // Do not use this package for exclusion that C programs do not take part in: flock(2)

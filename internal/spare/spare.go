@@ -4,10 +4,10 @@
 //
 // A spare file is a file that the daemon creates in advance, to reserve an inode and some bytes. Its life cycle is:
 //
-//  1. [Pool.Fill] creates it in a directory, the pool, and marks it with a mode bit.
+//  1. [Pool.Fill] creates it in a directory, the pool, and sets a mode bit on it.
 //  2. A write that finds no room for a new file takes it from the pool, overwrites it, and renames it to the target.
-//     It keeps the mark.
-//  3. When the target is replaced or removed, the mark shows that it is a spare file, and it returns to the pool.
+//     It keeps the bit.
+//  3. When the target is replaced or removed, the bit shows that it is a spare file, and it returns to the pool.
 //
 // It is not deleted in step 3, because the program that fills /run would take its room. Only [Pool.MakeRoom] and
 // [JSON.Release] give up spare files on purpose.
@@ -31,8 +31,8 @@ import (
 // may fill it. All its texts must be equally public, because a reader can keep a file open until it is reused.
 type Pool string
 
-// marker is the mode bit by which a spare file is recognised. Linux ignores it on regular files.
-const marker = fs.ModeSticky
+// spareBit is the mode bit by which a spare file is recognised. Linux ignores it on regular files.
+const spareBit = fs.ModeSticky
 
 // Fill creates spare files until the pool has count of them.
 func (p Pool) Fill(count int) error { return p.fill(count, 1) }
@@ -44,7 +44,7 @@ func (p Pool) fill(count, size int) error {
 	}
 	temp := string(p) + ".new"
 	for range count - len(p.files()) {
-		if err := writeNew(temp, padding(size), 0o600|marker); err != nil {
+		if err := writeNew(temp, padding(size), 0o600|spareBit); err != nil {
 			return err
 		}
 		if err := p.put(temp); err != nil {
@@ -187,7 +187,7 @@ func (j JSON) Overwrite(text []byte, mode fs.FileMode) error {
 	if err := overwrite(string(j), text, mode, true); err != nil || wasSpare {
 		return err
 	}
-	return os.Chmod(string(j), mode) // remove the marker that overwrite has set: the file is too small for the pool
+	return os.Chmod(string(j), mode) // remove spareBit, which overwrite has set: the file is too small for the pool
 }
 
 // Remove removes the file. Its room stays reserved for the next daemon.
@@ -198,7 +198,7 @@ func (j JSON) Release() error { return os.RemoveAll(string(j.pool())) }
 
 func isSpare(path string) bool {
 	info, err := os.Lstat(path)
-	return err == nil && info.Mode().IsRegular() && info.Mode()&marker != 0
+	return err == nil && info.Mode().IsRegular() && info.Mode()&spareBit != 0
 }
 
 func padding(size int) []byte { return bytes.Repeat([]byte(" "), max(size, 0)) }
@@ -229,7 +229,7 @@ func overwrite(path string, text []byte, mode fs.FileMode, pad bool) error {
 	}
 	text = slices.Concat(text, padding(size-len(text)))
 	if _, err = f.Write(text); err == nil {
-		err = errors.Join(f.Truncate(int64(len(text))), os.Chmod(path, mode|marker))
+		err = errors.Join(f.Truncate(int64(len(text))), os.Chmod(path, mode|spareBit))
 	}
 	return errors.Join(err, f.Close())
 }

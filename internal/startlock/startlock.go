@@ -7,11 +7,11 @@
 // reference to it. References have no names, so a stop cannot tell who needs the region. These three rules fill
 // that gap:
 //
-//   - A mount or a start holds a claim on its region, and a manual stop waits for that claim. The stop could
+//   - A mount or a start holds the start lock of its region, and a manual stop waits for it. The stop could
 //     otherwise drop the mount's reference, and the mount.ocfs2 of ocfs2-tools would start the region again without
-//     our checks. See [Claim].
-//   - offline --force forbids new claims, and cancels those that exist. So no region starts while it works. See
-//     [Forbid].
+//     our checks. See [Take].
+//   - offline --force forbids new start locks, and cancels those that are held. So no region starts while it
+//     works. See [Forbid].
 //   - A start may rely on an older heartbeat that already knows the other nodes. As soon as that one stops, the
 //     start keeps programs from joining lock domains. See [FollowStops].
 //
@@ -44,83 +44,83 @@ const file = "run/o2cb/lock"
 type span struct{ start, length int64 }
 
 var (
-	forbidden = span{start: 0, length: 1}       // locked by Forbid
-	following = span{start: 1, length: 1}       // locked by FollowStops, until it has called dlmfs.MarkStarting
-	allClaims = span{start: 2, length: 1 << 32} // one byte for each checksum of a region's name
+	forbidden  = span{start: 0, length: 1}       // locked by Forbid
+	following  = span{start: 1, length: 1}       // locked by FollowStops, until it has called dlmfs.BlockJoins
+	allRegions = span{start: 2, length: 1 << 32} // one byte for each checksum of a region's name
 )
 
-// claimOf returns the byte of a region. If two regions get the same one, a stop only waits longer.
-func claimOf(region string) span {
-	return span{start: allClaims.start + int64(crc32.ChecksumIEEE([]byte(region))), length: 1}
+// spanOf returns the byte of a region. If two regions get the same one, a stop only waits longer.
+func spanOf(region string) span {
+	return span{start: allRegions.start + int64(crc32.ChecksumIEEE([]byte(region))), length: 1}
 }
 
 // pollInterval is the time between two tests of another process's lock.
 const pollInterval = 50 * time.Millisecond
 
-// ErrGoingOffline is the reason why a claim is refused or cancelled.
+// ErrGoingOffline is the reason why a start lock is refused or cancelled.
 var ErrGoingOffline = errors.New("o2cb_ctl offline --force is stopping the cluster on this node")
 
-// Claim announces a mount or a start of a region on the machine at root, until release is called.
-// It fails with [ErrGoingOffline] while claims are forbidden. If they are forbidden later, the returned context ends
-// with that cause.
-func Claim(ctx context.Context, root, region string) (claimed context.Context, release func(), err error) {
-	unlock := lock(root, claimOf(region))
+// Take takes the start lock of a region on the machine at root, until release is called. Several processes can hold it.
+// It fails with [ErrGoingOffline] while start locks are forbidden. If they are forbidden later, the returned context
+// ends with that cause.
+func Take(ctx context.Context, root, region string) (held context.Context, release func(), err error) {
+	unlock := lock(root, spanOf(region))
 	if IsForbidden(root) {
 		unlock()
 		return nil, nil, ErrGoingOffline
 	}
-	claimed, cancel := context.WithCancelCause(ctx)
+	held, cancel := context.WithCancelCause(ctx)
 	stop := onceTrue(func() bool { return IsForbidden(root) }, func() { cancel(ErrGoingOffline) })
-	return claimed, func() {
+	return held, func() {
 		stop()
 		cancel(nil)
 		unlock()
 	}, nil
 }
 
-// IsClaimed reports whether a mount or a start of a region is in progress.
-func IsClaimed(root, region string) bool { return isLocked(root, claimOf(region)) }
+// IsHeld reports whether a mount or a start of a region is in progress.
+func IsHeld(root, region string) bool { return isLocked(root, spanOf(region)) }
 
-// HasClaims reports whether any mount or start is in progress.
-func HasClaims(root string) bool { return isLocked(root, allClaims) }
+// AnyHeld reports whether any mount or start is in progress.
+func AnyHeld(root string) bool { return isLocked(root, allRegions) }
 
-// Forbid refuses new claims until allow is called, and cancels the existing ones. They take some time to end: see [HasClaims].
+// Forbid refuses new start locks until allow is called, and cancels the existing ones. They take some time to end: see [AnyHeld].
 func Forbid(root string) (allow func()) { return lock(root, forbidden) }
 
 // IsForbidden reports whether a process has called [Forbid].
 func IsForbidden(root string) bool { return isLocked(root, forbidden) }
 
 // FollowStops is called at the start of a region, and lasts until done is called. As soon as any process keeps
-// programs from joining lock domains ([dlmfs.MarkStarting]), this process does so too, for the rest of its start.
+// programs from joining lock domains ([dlmfs.BlockJoins]), this process does so too, for the rest of its start.
 //
 // Without this, the only older region could stop during the start. The new one would then be the first heartbeat, and a
 // program could form its lock domain alone before the kernel knows the other nodes.
 func FollowStops(root string) (done func()) {
 	unlock := lock(root, following)
-	unmark := func() {}
-	// Set the mark before unlocking, because AwaitFollowers takes the unlock as proof of the mark.
-	mark := func() {
-		unmark = dlmfs.MarkStarting(root)
+	allowJoins := func() {}
+	// Block joins before unlocking, because AwaitFollowers takes the unlock as proof that they are blocked.
+	blockJoins := func() {
+		allowJoins = dlmfs.BlockJoins(root)
 		unlock()
 	}
 	if dlmfs.IsStarting(root) {
-		mark()
-		return unmark
+		blockJoins()
+		return allowJoins
 	}
-	stop := onceTrue(func() bool { return dlmfs.IsStarting(root) }, mark)
+	stop := onceTrue(func() bool { return dlmfs.IsStarting(root) }, blockJoins)
 	return func() {
 		stop()
-		unmark()
+		allowJoins()
 		unlock()
 	}
 }
 
-// followTimeout is far more than a running process needs to see a mark.
+// followTimeout is far more than a running process needs to see that joins are blocked.
 const followTimeout = 10 * time.Second
 
 var errNotFollowed = errors.New("a process that starts another heartbeat does not respond")
 
-// AwaitFollowers is for a stop that has called [dlmfs.MarkStarting]. It waits until each start has a mark of its own.
+// AwaitFollowers is for a stop that has called [dlmfs.BlockJoins]. It waits until each start has called it too.
 func AwaitFollowers(ctx context.Context, root string) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, followTimeout, errNotFollowed)
 	defer cancel()

@@ -22,33 +22,33 @@ func onMachine(t *testing.T, test func(t *testing.T, root string)) {
 	synctest.Test(t, func(t *testing.T) { test(t, root) })
 }
 
-func TestClaim(t *testing.T) {
+func TestTake(t *testing.T) {
 	onMachine(t, func(t *testing.T, root string) {
-		_, release, err := Claim(t.Context(), root, "A")
-		if err != nil || !IsClaimed(root, "A") || IsClaimed(root, "B") || !HasClaims(root) {
-			t.Errorf("only A should be claimed: %v", err)
+		_, release, err := Take(t.Context(), root, "A")
+		if err != nil || !IsHeld(root, "A") || IsHeld(root, "B") || !AnyHeld(root) {
+			t.Errorf("only A should be locked: %v", err)
 		}
 		release()
-		if HasClaims(root) {
-			t.Error("the claim has outlived its release")
+		if AnyHeld(root) {
+			t.Error("the start lock has outlived its release")
 		}
 	})
 }
 
 func TestForbid(t *testing.T) {
 	onMachine(t, func(t *testing.T, root string) {
-		claimed, release, _ := Claim(t.Context(), root, "A")
+		held, release, _ := Take(t.Context(), root, "A")
 		allow := Forbid(root)
-		<-claimed.Done()
-		if err := context.Cause(claimed); !errors.Is(err, ErrGoingOffline) || !HasClaims(root) {
-			t.Errorf("the claim should be cancelled, and last until its release: %v", err)
+		<-held.Done()
+		if err := context.Cause(held); !errors.Is(err, ErrGoingOffline) || !AnyHeld(root) {
+			t.Errorf("the start lock should be cancelled, and last until its release: %v", err)
 		}
 		release()
-		if _, _, err := Claim(t.Context(), root, "B"); !errors.Is(err, ErrGoingOffline) || HasClaims(root) {
-			t.Errorf("a new claim: %v", err)
+		if _, _, err := Take(t.Context(), root, "B"); !errors.Is(err, ErrGoingOffline) || AnyHeld(root) {
+			t.Errorf("a new start lock: %v", err)
 		}
 		allow()
-		_, release, err := Claim(t.Context(), root, "B")
+		_, release, err := Take(t.Context(), root, "B")
 		if err != nil {
 			t.Fatalf("after allow: %v", err)
 		}
@@ -62,7 +62,7 @@ func TestStartTakesOverFromStop(t *testing.T) {
 		if dlmfs.IsStarting(root) {
 			t.Error("programs wait although an older heartbeat runs")
 		}
-		endStop := dlmfs.MarkStarting(root)
+		endStop := dlmfs.BlockJoins(root)
 		err := AwaitFollowers(t.Context(), root)
 		endStop()
 		if err != nil || !dlmfs.IsStarting(root) {
@@ -88,7 +88,7 @@ func TestWithoutRun(t *testing.T) {
 	root := t.TempDir()
 	defer Forbid(root)()
 	defer FollowStops(root)()
-	_, release, err := Claim(t.Context(), root, "A")
+	_, release, err := Take(t.Context(), root, "A")
 	if err != nil {
 		t.Fatal(err)
 	}

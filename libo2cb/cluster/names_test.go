@@ -15,14 +15,14 @@ import (
 func outcome(found []Violation) []string {
 	var all []string
 	for _, v := range found {
-		mark := ""
+		suffix := ""
 		switch {
 		case v.Severity == SeverityError && v.Permissible:
-			mark = "?"
+			suffix = "?"
 		case v.Severity == SeverityError:
-			mark = "!"
+			suffix = "!"
 		}
-		all = append(all, string(v.Code)+mark)
+		all = append(all, string(v.Code)+suffix)
 	}
 	return all
 }

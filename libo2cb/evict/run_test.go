@@ -207,7 +207,7 @@ func TestRunAwaitsStart(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			m := newMachine(t, "A")
 			m.cluster.Timing.DeadThreshold = 2
-			_, release, err := startlock.Claim(t.Context(), m.root, "B")
+			_, release, err := startlock.Take(t.Context(), m.root, "B")
 			fixture.Must(t, err)
 			defer release()
 			defer time.AfterFunc(test.start, release).Stop()

@@ -3,8 +3,8 @@
 // This file ends the mounts and the starts of heartbeats that are in progress. Without it, Run could stop the heartbeat of
 // a mount that has not finished. ocfs2-tools would then start that heartbeat again, without our checks of the disk.
 //
-// A mount helper is a process of mount.ocfs2, either ours or that of ocfs2-tools, which ours runs as its last step. A claim
-// is the file lock by which our mounts and starts show that they are in progress: see package startlock.
+// A mount helper is a process of mount.ocfs2, either ours or that of ocfs2-tools, which ours runs as its last step. A start
+// lock is the file lock by which our mounts and starts show that they are in progress: see package startlock.
 
 package evict
 
@@ -23,18 +23,18 @@ import (
 )
 
 // endStarts ends the mounts and starts in progress, and waits up to the dead time for them. The caller has forbidden new
-// claims, which also cancels the existing ones.
+// start locks, which also cancels the existing ones.
 func (e *evictor) endStarts(ctx context.Context) error {
 	helpers, err := e.findMountHelpers(ctx)
 	if err != nil {
 		return err
 	}
-	if len(helpers) == 0 && !startlock.HasClaims(e.Root) {
+	if len(helpers) == 0 && !startlock.AnyHeld(e.Root) {
 		return nil
 	}
 
 	// A helper gets SIGTERM, but never SIGKILL. If ours were killed, that of ocfs2-tools would continue without our
-	// claim on its heartbeat. The helper of ocfs2-tools blocks SIGTERM from the start of its heartbeat until its mount
+	// start lock on its heartbeat. The helper of ocfs2-tools blocks SIGTERM from the start of its heartbeat until its mount
 	// has finished, so it may still mount the volume.
 	limit := e.deadTime()
 	announce := func(helper user) { e.announce(processAction(Terminate, helper, limit)) }
@@ -48,9 +48,9 @@ func (e *evictor) endStarts(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		// Both conditions are needed. A helper of ocfs2-tools has no claim, and a start without a mount has no helper.
+		// Both conditions are needed. A helper of ocfs2-tools has no start lock, and a start without a mount has no helper.
 		left := stillPresent(helpers, now)
-		if len(left) == 0 && !startlock.HasClaims(e.Root) {
+		if len(left) == 0 && !startlock.AnyHeld(e.Root) {
 			return nil
 		}
 

@@ -57,13 +57,13 @@ func (k *Keeper) startNew(ctx context.Context, s *semaphoreSet, cand candidate) 
 		if len(runningRegions(c)) == 0 {
 			// This is the first heartbeat, so programs must wait until startNew returns. That includes the wait for a
 			// silent node, because the heartbeat of another volume can start meanwhile without knowing that node.
-			allowJoins := dlmfs.MarkStarting(k.root)
+			allowJoins := dlmfs.BlockJoins(k.root)
 			defer allowJoins()
 		}
 
 		err = k.attemptStart(ctx, s, cand, c)
 		if err == nil {
-			// This comes before the mark of the start is removed, so that no program joins between the two waits.
+			// This comes before joins are allowed again, so that no program joins between the two waits.
 			k.checkJoinsAfterStart(cand.Cluster, cand.volume.UUID)
 			return nil
 		}
@@ -194,10 +194,10 @@ func (k *Keeper) undoStart(ctx context.Context, s *semaphoreSet, cand candidate)
 		return err
 	}
 
-	// A lock domain may depend on the region by now, so it stays. Without the mark, it would run until the reboot with
+	// A lock domain may depend on the region by now, so it stays. Without recordKept, it would run until the reboot with
 	// no warning and no further attempt to stop it.
 	if device := k.unmountedDevice(cand.Cluster, region); device != "" {
-		k.markKept(s, device, err)
+		k.recordKept(s, device, err)
 	}
 	return err
 }

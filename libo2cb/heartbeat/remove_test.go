@@ -238,7 +238,7 @@ func TestJoinsWaitDuringRemoval(t *testing.T) {
 }
 
 // A start that has begun beside the last region must keep the programs waiting when that one stops.
-func TestRemovalHandsMarkToStart(t *testing.T) {
+func TestStartBlocksJoinsBeforeRemoval(t *testing.T) {
 	n := newLockingNode(t)
 	n.must(os.MkdirAll(filepath.Join(n.root, "run/o2cb"), 0o755))
 	n.used = false
@@ -308,11 +308,11 @@ func TestRegionVanishesDuringStop(t *testing.T) {
 	wantReferences(t, n.region, -1)
 }
 
-// A start that does not take over the mark would let programs join while its region is the only one.
+// A start that does not block joins itself would let programs join while its region is the only one.
 func TestUnresponsiveStartKeepsRegion(t *testing.T) {
 	n := newLockingNode(t)
 	n.used = false
-	n.must(os.MkdirAll(filepath.Join(n.root, "run/o2cb/starting"), 0o755)) // a folder, so that the start sees no mark
+	n.must(os.MkdirAll(filepath.Join(n.root, "run/o2cb/starting"), 0o755)) // a folder, so that the start does not see that joins are blocked
 	synctest.Test(t, func(t *testing.T) {
 		defer startlock.FollowStops(n.root)()
 		if stopped, err := n.Stop(t.Context(), "web", n.region, Persistent); stopped || err == nil || n.fake.regions() != 2 {

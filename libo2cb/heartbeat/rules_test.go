@@ -222,19 +222,19 @@ func TestGuardLastsUntilRegionExists(t *testing.T) {
 	})
 }
 
-// A second region marks its start too, unless the first one has finished its waits.
-func TestMarkOfSecondRegion(t *testing.T) {
+// A second region blocks joins too, unless the first one has finished its waits.
+func TestSecondRegionBlocksJoins(t *testing.T) {
 	for name, firstStarts := range map[string]bool{"the first still starts": true, "the first runs": false} {
 		playSite(t, name, func(t *testing.T, s *site) {
 			s.kernel.cluster.Regions = []cluster.Region{{Name: "first", Device: "sda"}}
-			finishFirst := dlmfs.MarkStarting(s.keeper.root)
+			finishFirst := dlmfs.BlockJoins(s.keeper.root)
 			if !firstStarts {
 				finishFirst()
 			}
-			marked := false
-			s.kernel.onStart = func() { finishFirst(); marked = dlmfs.IsStarting(s.keeper.root) }
-			if err := s.start(t.Context()); err != nil || marked != firstStarts {
-				t.Errorf("marked: %t, error %v", marked, err)
+			blocked := false
+			s.kernel.onStart = func() { finishFirst(); blocked = dlmfs.IsStarting(s.keeper.root) }
+			if err := s.start(t.Context()); err != nil || blocked != firstStarts {
+				t.Errorf("joins are blocked: %t, error %v", blocked, err)
 			}
 		})
 	}
@@ -371,11 +371,11 @@ func TestStartSavesNoteOfFence(t *testing.T) {
 
 // A stop by hand leaves the reference of a mount in progress alone. The mount itself can release it.
 func TestStopDuringMount(t *testing.T) {
-	playSite(t, "claimed", func(t *testing.T, s *site) {
+	playSite(t, "start in progress", func(t *testing.T, s *site) {
 		if err := s.start(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		_, release, err := startlock.Claim(t.Context(), s.keeper.root, s.UUID)
+		_, release, err := startlock.Take(t.Context(), s.keeper.root, s.UUID)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -411,7 +411,7 @@ func TestStopAwaitsEndOfMount(t *testing.T) {
 			if err := s.start(t.Context()); err != nil {
 				t.Fatal(err)
 			}
-			_, release, err := startlock.Claim(t.Context(), s.keeper.root, s.UUID)
+			_, release, err := startlock.Take(t.Context(), s.keeper.root, s.UUID)
 			if err != nil {
 				t.Fatal(err)
 			}

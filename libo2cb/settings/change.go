@@ -164,13 +164,13 @@ func quote(value, oldWord string) (string, error) {
 	if oldWord != "" && strings.Contains(`'"`, oldWord[:1]) {
 		styles = slices.Insert(styles, 0, oldWord[:1])
 	}
-	for _, mark := range styles {
-		if mark == "" && !bareWord().MatchString(value) {
+	for _, quote := range styles {
+		if quote == "" && !bareWord().MatchString(value) {
 			continue
 		}
 		// Use a style only if this package reads the word back as the same
 		// value.
-		word := mark + value + mark
+		word := quote + value + quote
 		if parts := plainValue().FindStringSubmatch(word); parts == nil || parts[1] != word {
 			continue
 		}

@@ -44,7 +44,7 @@ func Parse(name string, text []byte) (*Settings, Findings) {
 		return &Settings{}, r.findings
 	}
 	s := r.read(string(text))
-	if widetext.Unmarked(name, string(text)) != nil {
+	if widetext.MissingBOM(name, string(text)) != nil {
 		return s, r.findings // a rewrite of its line ends would damage it
 	}
 	// The text may be in a form that an editor has produced, such as with

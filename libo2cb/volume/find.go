@@ -98,22 +98,22 @@ func (s *scan) run(ctx context.Context, uuids []string) (*lookup, error) {
 
 // lookup is a search for volumes, with what is known so far.
 type lookup struct {
-	machine *machine
-	wanted  []string // UUIDs as on the disk; empty for a scan of all volumes
-	answers map[string]probe
-	claims  map[string][]claim // by UUID
+	machine   *machine
+	wanted    []string // UUIDs as on the disk; empty for a scan of all volumes
+	answers   map[string]probe
+	sightings map[string][]sighting // by UUID
 }
 
-// claim is a device that holds a wanted volume. The claim is settled when all
+// sighting is a device that holds a wanted volume. The sighting is settled when all
 // devices above it have answered, because one of them may hold the volume too
 // and is then preferred.
-type claim struct {
+type sighting struct {
 	device *blockDevice
 	above  []*blockDevice // must answer before it is known which device to use
 }
 
 func newLookup(m *machine, uuids []string) *lookup {
-	q := &lookup{machine: m, answers: map[string]probe{}, claims: map[string][]claim{}}
+	q := &lookup{machine: m, answers: map[string]probe{}, sightings: map[string][]sighting{}}
 	for _, uuid := range uuids {
 		q.wanted = append(q.wanted, strings.ToUpper(strings.ReplaceAll(uuid, "-", "")))
 	}
@@ -124,19 +124,19 @@ func newLookup(m *machine, uuids []string) *lookup {
 func (q *lookup) add(p probe) {
 	q.answers[p.device.name] = p
 	if p.volume != nil && slices.Contains(q.wanted, p.volume.UUID) {
-		q.claims[p.volume.UUID] = append(q.claims[p.volume.UUID], claim{p.device, q.machine.above(p.device)})
+		q.sightings[p.volume.UUID] = append(q.sightings[p.volume.UUID], sighting{p.device, q.machine.above(p.device)})
 	}
 }
 
-// complete reports whether each wanted volume has a settled claim.
+// complete reports whether each wanted volume has a settled sighting.
 func (q *lookup) complete() bool {
 	return len(q.wanted) > 0 && !slices.ContainsFunc(q.wanted, func(uuid string) bool {
-		return !slices.ContainsFunc(q.claims[uuid], q.settled)
+		return !slices.ContainsFunc(q.sightings[uuid], q.settled)
 	})
 }
 
-// settled reports whether all devices above a claim's device have answered.
-func (q *lookup) settled(c claim) bool {
+// settled reports whether all devices above a sighting's device have answered.
+func (q *lookup) settled(c sighting) bool {
 	return !slices.ContainsFunc(c.above, func(d *blockDevice) bool {
 		_, answered := q.answers[d.name]
 		return d.sectors > 0 && !answered
@@ -186,7 +186,7 @@ func (q *lookup) finish() ([]*Volume, error) {
 // or nil if there is none. unusable explains each device that holds the volume
 // but cannot be used. err wraps ErrAmbiguous if unrelated devices hold it.
 func (q *lookup) choose(uuid string) (v *Volume, unusable []error, err error) {
-	for _, c := range q.claims[uuid] {
+	for _, c := range q.sightings[uuid] {
 		if q.same(c.device, q.machine.hostDevice(c.device)) {
 			continue // an image of the volume that is stored on the volume itself
 		}
@@ -200,7 +200,7 @@ func (q *lookup) choose(uuid string) (v *Volume, unusable []error, err error) {
 			}
 			continue
 		}
-		// All claims must lead to the same topmost device, as the paths of a
+		// All sightings must lead to the same topmost device, as the paths of a
 		// multipath device do.
 		p := topmostUsable(q.machine, q.read(c.device), q.read)
 		switch {

@@ -89,9 +89,9 @@ func TestFindOtherSectors(t *testing.T) {
 	}
 }
 
-// replicaMarks write the metadata of each owner into a disk of any size. tests/cluster/disks has the
+// replicaSignatures write the metadata of each owner into a disk of any size. tests/cluster/disks has the
 // real programs do that.
-var replicaMarks = map[string]func(disk []byte){
+var replicaSignatures = map[string]func(disk []byte){
 	"DRBD 8":          func(d []byte) { copy(d[len(d)/4096*4096-4096+60:], "\x83\x74\x02\x6b") },
 	"DRBD 8, crashed": func(d []byte) { copy(d[len(d)/4096*4096-4096+60:], "\x83\x74\x02\x6c") },
 	"DRBD 9":          func(d []byte) { copy(d[len(d)/4096*4096-4096+60:], "\x83\x74\x02\x6d") },
@@ -105,8 +105,8 @@ var replicaMarks = map[string]func(disk []byte){
 	"RAID DDF":      func(d []byte) { copy(d[len(d)-512:], "\xde\x11\xde\x11") },
 }
 
-// marked returns a disk with a volume, spare bytes after it, and a mark.
-func marked(t *testing.T, spare uint64, mark string) []byte {
+// withSignature returns a disk with a volume, spare bytes after it, and a signature.
+func withSignature(t *testing.T, spare uint64, signature string) []byte {
 	t.Helper()
 	data := image(t, "metaecc-512")
 	v, err := Read(bytes.NewReader(data), 512)
@@ -115,11 +115,11 @@ func marked(t *testing.T, spare uint64, mark string) []byte {
 	}
 	disk := make([]byte, v.Size()+spare)
 	copy(disk, data)
-	replicaMarks[mark](disk)
+	replicaSignatures[signature](disk)
 	return disk
 }
 
-// Each mark is found on a disk of any size, and nothing is found without one.
+// Each signature is found on a disk of any size, and nothing is found without one.
 func TestReplicaOfAnySize(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	for range 50 {
@@ -127,9 +127,9 @@ func TestReplicaOfAnySize(t *testing.T) {
 		if owner, _, err := findReplica(bytes.NewReader(make([]byte, size)), 0, int64(size)); owner != "" || err != nil {
 			t.Fatalf("an empty disk of %d bytes is %q, %v", size, owner, err)
 		}
-		for name, mark := range replicaMarks {
+		for name, signature := range replicaSignatures {
 			disk := make([]byte, size)
-			mark(disk)
+			signature(disk)
 			if owner, _, err := findReplica(bytes.NewReader(disk), 0, int64(size)); !strings.Contains(owner, name[:4]) || err != nil {
 				t.Fatalf("%s on %d bytes is %q, %v", name, size, owner, err)
 			}
@@ -138,10 +138,10 @@ func TestReplicaOfAnySize(t *testing.T) {
 }
 
 // A file in the last blocks of a volume may contain anything.
-func TestMarkInFile(t *testing.T) {
-	for name := range replicaMarks {
+func TestSignatureInFile(t *testing.T) {
+	for name := range replicaSignatures {
 		f := newFakeMachine(t)
-		f.disk("sda", marked(t, 0, name))
+		f.disk("sda", withSignature(t, 0, name))
 		if _, err := f.scan().locate(filepath.Join(f.root, "dev/sda")); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -151,10 +151,10 @@ func TestMarkInFile(t *testing.T) {
 // While DRBD or the RAID is down its volume is missing, so that a start waits. Then it is on top.
 func TestReplica(t *testing.T) {
 	data, uuid := image(t, "metaecc-512"), fixtures()["metaecc-512"].UUID
-	for name := range replicaMarks {
+	for name := range replicaSignatures {
 		t.Run(name, func(t *testing.T) {
 			f := newFakeMachine(t)
-			f.disk("sda", marked(t, 128<<10, name))
+			f.disk("sda", withSignature(t, 128<<10, name))
 			if _, err := f.scan().find(t.Context(), uuid); !errors.Is(err, ErrNotFound) || !strings.Contains(err.Error(), name[:4]) {
 				t.Errorf("Find: %v, want ErrNotFound with the owner", err)
 			}
@@ -177,12 +177,12 @@ func TestReplica(t *testing.T) {
 	}
 }
 
-// The partitions of a RAID show on its members too. But a mark at the end of a disk may also
+// The partitions of a RAID show on its members too. But a signature at the end of a disk may also
 // belong to its last partition.
 func TestPartitionOfReplica(t *testing.T) {
 	data := image(t, "metaecc-512")
 	disk := make([]byte, 2<<20)
-	replicaMarks["RAID 0.90"](disk)
+	replicaSignatures["RAID 0.90"](disk)
 	for lastPartition, want := range map[bool]error{false: ErrOccupied, true: nil} {
 		f := newFakeMachine(t)
 		f.disk("sda", disk)
@@ -195,7 +195,7 @@ func TestPartitionOfReplica(t *testing.T) {
 		_, findErr := f.scan().find(t.Context(), fixtures()["metaecc-512"].UUID)
 		_, placeErr := f.scan().locate(filepath.Join(f.root, "dev/sda1"))
 		if !errors.Is(findErr, want) || !errors.Is(placeErr, want) {
-			t.Errorf("mark in the last partition: %t: errors %v and %v, want %v", lastPartition, findErr, placeErr, want)
+			t.Errorf("signature in the last partition: %t: errors %v and %v, want %v", lastPartition, findErr, placeErr, want)
 		}
 	}
 }

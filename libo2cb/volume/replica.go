@@ -27,7 +27,7 @@ const tailBytes = 128 << 10
 
 // findReplica looks for the metadata of DRBD or a RAID at the end of a device of size bytes. It
 // returns the owner and the offset of its metadata, or an empty owner. The first used bytes are a
-// file system: a mark there is the content of a file.
+// file system: a signature there is the content of a file.
 //
 // The places are those of libblkid in util-linux, libblkid/src/superblocks.
 func findReplica(r io.ReaderAt, used, size int64) (owner string, offset int64, err error) {

@@ -266,9 +266,9 @@ func TestComponents(t *testing.T) {
 // has to be named.
 func occupied(t *testing.T) map[string]func(f *fakeMachine) (named string) {
 	data, empty := image(t, "metaecc-512"), make([]byte, 64<<10)
-	marked := func(at int, mark string) []byte {
+	withSignature := func(at int, signature string) []byte {
 		d := bytes.Clone(image(t, "global-4096"))
-		copy(d[at:], mark)
+		copy(d[at:], signature)
 		return d
 	}
 	return map[string]func(f *fakeMachine) string{
@@ -299,14 +299,14 @@ func occupied(t *testing.T) map[string]func(f *fakeMachine) (named string) {
 			return "zdm-0"
 		},
 		"LVM": func(f *fakeMachine) string {
-			f.disk("sda", marked(512, "LABELONE\x01\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x20\x00\x00\x00LVM2 001"))
+			f.disk("sda", withSignature(512, "LABELONE\x01\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x20\x00\x00\x00LVM2 001"))
 			return "LVM"
 		},
-		"RAID":       func(f *fakeMachine) string { f.disk("sda", marked(4096, "\xfc\x4e\x2b\xa9\x01")); return "RAID" },
-		"GPT":        func(f *fakeMachine) string { f.disk("sda", marked(512, "EFI PART")); return "GPT" },
-		"encryption": func(f *fakeMachine) string { f.disk("sda", marked(0, "LUKS\xba\xbe")); return "LUKS" },
+		"RAID":       func(f *fakeMachine) string { f.disk("sda", withSignature(4096, "\xfc\x4e\x2b\xa9\x01")); return "RAID" },
+		"GPT":        func(f *fakeMachine) string { f.disk("sda", withSignature(512, "EFI PART")); return "GPT" },
+		"encryption": func(f *fakeMachine) string { f.disk("sda", withSignature(0, "LUKS\xba\xbe")); return "LUKS" },
 		"MBR": func(f *fakeMachine) string {
-			d := marked(510, "\x55\xaa")
+			d := withSignature(510, "\x55\xaa")
 			clear(d[446:510])
 			copy(d[446:], "\x00\x00\x00\x00\x83\x00\x00\x00\x00\x08\x00\x00\x00\x08\x00\x00")
 			f.disk("sda", d)

@@ -7,12 +7,12 @@ import (
 	"io"
 )
 
-// marks are the signatures that other formats write before the offset of an OCFS2
+// signatures are what other formats write before the offset of an OCFS2
 // superblock. mkfs.ocfs2 clears the first MiB of the device (clear_both_ends in its
 // mkfs.c), and leaves nothing but a header for the first OCFS in sectors 0 and 1.
 //
 // The offsets are from libblkid in util-linux, libblkid/src.
-var marks = []struct {
+var signatures = []struct {
 	at    int
 	magic string
 	owner string
@@ -38,7 +38,7 @@ func findOwner(r io.ReaderAt, blockSize int) (string, error) {
 	if err := readFull(r, head, 0); err != nil {
 		return "", probeError(err, blockSize)
 	}
-	for _, m := range marks {
+	for _, m := range signatures {
 		if m.at < len(head) && bytes.HasPrefix(head[m.at:], []byte(m.magic)) {
 			return m.owner, nil
 		}

@@ -72,7 +72,7 @@ func (d *domain) onCreate(name string) {
 	}
 }
 
-// onTouch handles a change of a file's times or mode. dlmfs.MarkRefused is one of those.
+// onTouch handles a change of a file's times or mode. dlmfs.RecordRefusal is one of those.
 func (d *domain) onTouch(name string) {
 	if !dlmfs.IsGate(name) {
 		d.schedule(name, touchedFile, leaseDelay)

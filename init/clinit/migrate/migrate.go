@@ -76,7 +76,7 @@ func ReadHere(name, saved string, networks []Network) (*Result, error) {
 		return nil, errors.New("more than a megabyte: is this the right file?")
 	}
 	text, _ := textfile.Decode(saved)
-	if nul := widetext.Unmarked(name, text); nul != nil {
+	if nul := widetext.MissingBOM(name, text); nul != nil {
 		return nil, nul
 	}
 	if err := pacemaker.Refuse(text); err != nil {

@@ -64,7 +64,7 @@ func Load(path string) (*Key, error) {
 	if err != nil {
 		return nil, err
 	}
-	if nul := widetext.Unmarked(path, text); nul != nil {
+	if nul := widetext.MissingBOM(path, text); nul != nil {
 		return nil, nul
 	}
 	k, err := Parse(text)

@@ -48,9 +48,9 @@ func TestHalfStartedRegionWithoutModule(t *testing.T) {
 func TestHasLeftover(t *testing.T) {
 	root := t.TempDir()
 	fixture.Write(t, root, map[string]string{
-		"proc/sysvipc/sem": fmt.Sprintf("key semid perms\n%d 1 610\n%d 2 600\n", SetKey("marked"), SetKey("unmarked")),
+		"proc/sysvipc/sem": fmt.Sprintf("key semid perms\n%d 1 610\n%d 2 600\n", SetKey("flagged"), SetKey("unflagged")),
 	})
-	for region, want := range map[string]bool{"marked": true, "unmarked": false, "absent": false} {
+	for region, want := range map[string]bool{"flagged": true, "unflagged": false, "absent": false} {
 		if got := HasLeftover(root, region); got != want {
 			t.Errorf("%s: %t, want %t", region, got, want)
 		}

@@ -17,12 +17,12 @@ const (
 	parameter = "sys/module/printk/parameters/always_kmsg_dump" // Y: record the messages at every reset; N: only at a panic
 	backend   = "sys/module/pstore/parameters/backend"
 
-	// mark exists if Keep has changed the parameter. It contains the ID of that boot.
-	mark = "run/o2cb/always_kmsg_dump"
+	// record exists if Keep has changed the parameter. It contains the ID of that boot.
+	record = "run/o2cb/always_kmsg_dump"
 )
 
 // Keep enables recording for all resets. It does nothing if recording is enabled already, or if the kernel lacks the
-// parameter. It leaves a mark, so that Restore undoes only a change that Keep has made.
+// parameter. It leaves a record, so that Restore undoes only a change that Keep has made.
 func Keep(root string) error {
 	value, err := smallfile.ReadIfThere(rootpath.Join(root, parameter))
 	if value != "N" || err != nil {
@@ -32,7 +32,7 @@ func Keep(root string) error {
 	if err != nil {
 		return err
 	}
-	file := rootpath.Join(root, mark)
+	file := rootpath.Join(root, record)
 	if err := smallfile.MakeDirectories(filepath.Dir(file)); err != nil {
 		return err
 	}
@@ -44,21 +44,21 @@ func Keep(root string) error {
 
 // Restore undoes Keep. An ordinary reboot is then not recorded, because the UEFI store wears out.
 func Restore(root string) error {
-	markText, err := smallfile.ReadIfThere(rootpath.Join(root, mark))
-	if markText == "" || err != nil {
+	recordText, err := smallfile.ReadIfThere(rootpath.Join(root, record))
+	if recordText == "" || err != nil {
 		return err
 	}
 	boot, err := smallfile.ReadIfThere(filepath.Join(root, smallfile.BootID))
 	if err != nil {
 		return err
 	}
-	// A mark from an earlier boot says nothing about the current value, and is only removed.
-	if markText == strings.TrimSpace("boot "+boot) {
+	// A record from an earlier boot says nothing about the current value, and is only removed.
+	if recordText == strings.TrimSpace("boot "+boot) {
 		if err := smallfile.Set(rootpath.Join(root, parameter), "N"); err != nil {
 			return err
 		}
 	}
-	return os.Remove(rootpath.Join(root, mark))
+	return os.Remove(rootpath.Join(root, record))
 }
 
 // Store returns the name of the kernel's store, such as erst or efi_pstore. It is empty on a machine

@@ -65,7 +65,7 @@ func TestKeepAndRestore(t *testing.T) {
 	}
 }
 
-// TestAnotherBoot: where /run outlives a boot, its mark says nothing about the next one.
+// TestAnotherBoot: where /run outlives a boot, its record says nothing about the next one.
 func TestAnotherBoot(t *testing.T) {
 	root := machine(t, "N")
 	do(t, root, Keep)

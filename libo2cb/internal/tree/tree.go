@@ -75,9 +75,9 @@ func parse(text string) (*Node, error) {
 	if strings.HasPrefix(start, "{") {
 		return parseJSON(text)
 	}
-	for _, mark := range []string{"//", "/*", "```"} { // a comment or a Markdown fence that was copied with the text
-		if strings.HasPrefix(start, mark) {
-			return nil, &syntaxError{len(text) - len(start), CodeSyntax, fmt.Sprintf("neither TOML nor JSON: it begins with %q", mark)}
+	for _, prefix := range []string{"//", "/*", "```"} { // a comment or a Markdown fence that was copied with the text
+		if strings.HasPrefix(start, prefix) {
+			return nil, &syntaxError{len(text) - len(start), CodeSyntax, fmt.Sprintf("neither TOML nor JSON: it begins with %q", prefix)}
 		}
 	}
 	return parseTOML(text)

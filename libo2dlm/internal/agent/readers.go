@@ -42,11 +42,11 @@ func (s *Server) request(dir *lockdir.Dir, name *lockfd.Name) (int, error) {
 	if created {
 		setTag(dir, lease, false)
 	}
-	// ETXTBSY is the DLM's refusal. MarkRefused lets o2cb_ctl tell the file of a refused lease from that of a
+	// ETXTBSY is the DLM's refusal. RecordRefusal lets o2cb_ctl tell the file of a refused lease from that of a
 	// lock.
 	isDue := err == unix.ETXTBSY && s.inspections.isDue(lease)
 	if isDue || created && err == unix.ETXTBSY {
-		dlmfs.MarkRefused(dir.FD, lease)
+		dlmfs.RecordRefusal(dir.FD, lease)
 	}
 	blocked := false
 	if isDue {

@@ -35,11 +35,11 @@ func (s *syncer) init(call func() error, dropCache func()) {
 	s.finished.L = &s.mu
 }
 
-// failureCount returns the number of failed calls. Take it before a write, and pass it to sync as the mark.
+// failureCount returns the number of failed calls. Take it before a write, and pass it to sync.
 func (s *syncer) failureCount() uint64 { return s.failures.Load() }
 
-// sync waits for a call that starts from now on. It fails if any call has failed since the mark.
-func (s *syncer) sync(mark uint64) error {
+// sync waits for a call that starts from now on. It fails if any call has failed since failureCount returned failuresBefore.
+func (s *syncer) sync(failuresBefore uint64) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	// A call that is running already may have missed the caller's write, so only the next one counts. The first
@@ -51,7 +51,7 @@ func (s *syncer) sync(mark uint64) error {
 			s.run()
 		}
 	}
-	if s.failures.Load() != mark {
+	if s.failures.Load() != failuresBefore {
 		return s.last
 	}
 	return nil

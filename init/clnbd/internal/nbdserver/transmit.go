@@ -111,7 +111,7 @@ func (c *conn) runInParts(j *job, in io.Reader) error {
 	}
 	// The first pass writes the parts, or checks that they can be read. The reply has its error code before its
 	// data, so a read needs a second pass to send the data.
-	mark := disk.syncer.failureCount()
+	failuresBefore := disk.syncer.failureCount()
 	for part := range parts {
 		if j.command == cmdWrite {
 			if _, err := io.ReadFull(in, part.data); err != nil {
@@ -129,7 +129,7 @@ func (c *conn) runInParts(j *job, in io.Reader) error {
 		}
 		j.code = part.code
 	}
-	if j.command == cmdWrite && j.code == 0 && disk.syncer.failureCount() != mark {
+	if j.command == cmdWrite && j.code == 0 && disk.syncer.failureCount() != failuresBefore {
 		j.code = errIO // the sync of another request has failed, and may have covered a part
 	}
 	if err := c.write(appendReply(nil, j.cookie, j.code)); err != nil || j.command == cmdWrite || j.code != 0 {
@@ -320,13 +320,13 @@ func (c *conn) modify(j *job, extent *span) {
 		return
 	}
 	defer c.endWrite()
-	mark := disk.syncer.failureCount()
+	failuresBefore := disk.syncer.failureCount()
 	err := disk.apply(j)
 	c.leaveDisk()
-	if err == nil && mark != 0 && !disk.direct {
+	if err == nil && failuresBefore != 0 && !disk.direct {
 		// A sync of this disk has failed before, so a later sync that succeeds proves nothing (see Disk.verify).
 		// Each change is therefore synced and read back, even with the option cache.
-		j.code = c.server.diskResult(j.request, c.syncAndVerify(j, mark))
+		j.code = c.server.diskResult(j.request, c.syncAndVerify(j, failuresBefore))
 		disk.ranges.unlock(extent)
 		return
 	}
@@ -337,16 +337,16 @@ func (c *conn) modify(j *job, extent *span) {
 	}
 	writeThrough := !disk.cache || j.flags&cmdFlagFUA != 0
 	if err == nil && !j.more && writeThrough {
-		err = disk.syncer.sync(mark)
+		err = disk.syncer.sync(failuresBefore)
 	}
 	j.code = c.server.diskResult(j.request, err)
 }
 
 // syncAndVerify makes a change durable and reads it back, except for a trim. The caller must still hold the lock on
 // the range, because a newer write would look like a loss.
-func (c *conn) syncAndVerify(j *job, mark uint64) error {
+func (c *conn) syncAndVerify(j *job, failuresBefore uint64) error {
 	disk := c.server.config.Disk
-	if err := disk.syncer.sync(mark); err != nil || j.command == cmdTrim || !c.enterDisk() {
+	if err := disk.syncer.sync(failuresBefore); err != nil || j.command == cmdTrim || !c.enterDisk() {
 		return err
 	}
 	defer c.leaveDisk()

@@ -108,7 +108,7 @@ func (r *Rule) learn(address netip.Addr) {
 	// Without the file, a user who connects before root does would get the disk after each restart of the server.
 	// It is written in the background, so that a slow disk delays no client.
 	r.saving.Go(func() {
-		if err := mark(r.dir, address, rootSuffix); err != nil {
+		if err := createFile(r.dir, address, rootSuffix); err != nil {
 			r.log.Warnf("cannot record that %s uses a port below 1024: %v", address, err)
 		}
 	})
@@ -152,15 +152,15 @@ func (r *Rule) Refusals() string {
 
 // Admit lets an address connect from any port, also to a server that is running. It returns the file that says so.
 func Admit(dir string, address netip.Addr) (file string, err error) {
-	return path(dir, address, anySuffix), mark(dir, address, anySuffix)
+	return path(dir, address, anySuffix), createFile(dir, address, anySuffix)
 }
 
 func path(dir string, address netip.Addr, suffix string) string {
 	return filepath.Join(dir, address.String()+suffix)
 }
 
-// mark creates the file of an address. The file survives a power cut.
-func mark(dir string, address netip.Addr, suffix string) error {
+// createFile creates the file of an address. The file survives a power cut.
+func createFile(dir string, address netip.Addr, suffix string) error {
 	if err := smallfile.MakeDirectories(dir); err != nil {
 		return err
 	}

@@ -24,8 +24,8 @@ import (
 // This file checks a server's resource, the image or block device that it serves. clnbd serves only raw images, and
 // refuses one with the header of another format, such as qcow2.
 
-// formatAttribute is the extended attribute that marks an image as raw once it has been served. A client can write
-// the header of any format to its disk, and that must not keep the server from starting again. The mark survives a
+// formatAttribute is the extended attribute that labels an image as raw once it has been served. A client can write
+// the header of any format to its disk, and that must not keep the server from starting again. The label survives a
 // reboot, and every node that has the file sees it.
 const formatAttribute = "user.clnbd.format"
 
@@ -47,7 +47,7 @@ func CheckResource(path string, raw bool) error {
 		return err
 	}
 	defer f.Close()
-	if marked, _ := markedRaw(path); !raw && !marked {
+	if labelled, _ := hasRawLabel(path); !raw && !labelled {
 		if err := foreignFormat(path); err != nil { // before the size: truncate would damage such an image
 			return fmt.Errorf("%w; %s", err, rawAdvice(path))
 		}
@@ -83,17 +83,17 @@ func rawAdvice(path string) string {
 		formatAttribute, shellword.Quote(path))
 }
 
-// markedRaw reports whether an image has the mark, and whether its file system can store one.
-func markedRaw(path string) (marked, possible bool) {
+// hasRawLabel reports whether an image has the label, and whether its file system can store one.
+func hasRawLabel(path string) (labelled, possible bool) {
 	value := make([]byte, 16)
 	n, err := unix.Getxattr(path, formatAttribute, value)
 	return err == nil && string(value[:n]) == "raw", !errors.Is(err, unix.ENOTSUP)
 }
 
-// markRaw marks the image of a server whose clients can write.
-func markRaw(line config.Server) {
-	if marked, _ := markedRaw(line.Resource); !marked && !line.ReadOnly {
-		// It fails on a block device, which needs no mark, and without extended attributes: see servedBefore.
+// labelRaw labels the image of a server whose clients can write.
+func labelRaw(line config.Server) {
+	if labelled, _ := hasRawLabel(line.Resource); !labelled && !line.ReadOnly {
+		// It fails on a block device, which needs no label, and without extended attributes: see servedBefore.
 		_ = unix.Setxattr(line.Resource, formatAttribute, []byte("raw"), 0)
 	}
 }
@@ -132,7 +132,7 @@ func CheckImages(file *config.File) conf.Findings {
 		f := conf.Finding{Pos: s.Pos, Severity: cluster.SeverityError,
 			Code: config.CodeResource, Found: err.Error(), Expected: "a raw image",
 			Mend: "convert it, and name the new file; " + rawAdvice(s.Resource)}
-		if marked, _ := markedRaw(s.Resource); marked {
+		if labelled, _ := hasRawLabel(s.Resource); labelled {
 			f.Severity = cluster.SeverityWarning
 			f.Mend = "nothing, if a client wrote that header: the image was raw before, so clnbd still serves it; otherwise convert it"
 		}

@@ -73,13 +73,13 @@ func (v *diskView) read() error {
 	if err != nil {
 		return err
 	}
-	firstMarked := slices.IndexFunc(state.Keys, func(k uint64) bool { return key(k).marked() })
+	firstOfO2CB := slices.IndexFunc(state.Keys, func(k uint64) bool { return key(k).hasPrefix() })
 	switch {
 	case v.cluster != nil:
 		v.id = idOf(v.cluster.Name)
-	case firstMarked >= 0:
+	case firstOfO2CB >= 0:
 		// A machine without a cluster takes the cluster from the first key that O2CB has made.
-		v.id = key(state.Keys[firstMarked]).cluster()
+		v.id = key(state.Keys[firstOfO2CB]).cluster()
 	case v.id == 0:
 		v.id = idOf("")
 	}

@@ -28,7 +28,7 @@ func TestOtherProgram(t *testing.T) {
 // TestKeyLayout: nodes with other versions must read the same from a key.
 func TestKeyLayout(t *testing.T) {
 	k := idOf("web").key(17, time.Unix(0x6b49d200, 0))
-	if k.String() != "0xcb3851116b49d200" || k.node() != 17 || k.cluster() != idOf("web") || !k.marked() {
+	if k.String() != "0xcb3851116b49d200" || k.node() != 17 || k.cluster() != idOf("web") || !k.hasPrefix() {
 		t.Errorf("key %v of node %d", k, k.node())
 	}
 }

@@ -17,7 +17,7 @@ import (
 
 // key is a reservation key. The value 0 means no key. From the highest byte down, a key has:
 //
-//	1 byte   keyMark
+//	1 byte   keyPrefix
 //	2 bytes  the lower half of the CRC-32 of the cluster's name
 //	1 byte   the node's number
 //	4 bytes  the time of the registration
@@ -28,8 +28,8 @@ import (
 type key uint64
 
 const (
-	// keyMark tells the keys of O2CB from those of other programs.
-	keyMark = 0xcb
+	// keyPrefix tells the keys of O2CB from those of other programs.
+	keyPrefix = 0xcb
 	// maintenance is the node number in the key of a machine that only runs fsck.ocfs2 or mkfs.ocfs2.
 	maintenance = 255
 )
@@ -39,7 +39,7 @@ type clusterID uint32
 
 // idOf returns the ID of the cluster with the given name.
 func idOf(clusterName string) clusterID {
-	return keyMark<<16 | clusterID(crc32.ChecksumIEEE([]byte(clusterName))&0xffff)
+	return keyPrefix<<16 | clusterID(crc32.ChecksumIEEE([]byte(clusterName))&0xffff)
 }
 
 // key returns a new key for a node of the cluster.
@@ -55,7 +55,7 @@ func offsetOf(disk host.Disk) time.Duration {
 
 func (k key) cluster() clusterID { return clusterID(k >> 40) }
 func (k key) node() int          { return int(k >> 32 & 0xff) }
-func (k key) marked() bool       { return k>>56 == keyMark }
+func (k key) hasPrefix() bool    { return k>>56 == keyPrefix }
 func (k key) String() string     { return fmt.Sprintf("%#016x", uint64(k)) }
 
 // splitKeys divides the keys of a disk into those of a cluster and all others. Both results are sorted, and have no

@@ -92,8 +92,8 @@ type silence struct {
 	note fenceNote
 }
 
-// fenceNote describes the mark that another node has written into a node's heartbeat block, after it has proved that this
-// node was switched off or reset. The zero value means that no such mark applies.
+// fenceNote describes the note that another node has written into a node's heartbeat block, after it has proved that this
+// node was switched off or reset. The zero value means that no such note applies.
 type fenceNote struct {
 	seenAt time.Time
 	// nextBoot is the earliest time at which the node can have registered its next key after a watchdog reset. Such a node

@@ -150,8 +150,8 @@ func TestNoticeLayout(t *testing.T) {
 }
 
 func TestEvidence(t *testing.T) {
-	notice := func(mark string, values ...uint64) func(*testing.T, *node) {
-		message, _ := binary.Append([]byte(mark+"\x00"), binary.BigEndian, values)
+	notice := func(magic string, values ...uint64) func(*testing.T, *node) {
+		message, _ := binary.Append([]byte(magic+"\x00"), binary.BigEndian, values)
 		return func(_ *testing.T, n *node) { n.notices = [][]byte{message[:len(message)-1], message} }
 	}
 	const thread = "(o2hb-A,1,0):o2hb_check_own_slot:582"
@@ -164,9 +164,9 @@ func TestEvidence(t *testing.T) {
 		event  func(*testing.T, *node)
 		resets int
 	}{
-		"a notice":                      {notice(noticeMark, 5, 7), 1},
-		"a notice for an earlier boot":  {notice(noticeMark, 8), 0},
-		"a notice for the generation 0": {notice(noticeMark, 0), 0},
+		"a notice":                      {notice(noticeMagic, 5, 7), 1},
+		"a notice for an earlier boot":  {notice(noticeMagic, 8), 0},
+		"a notice for the generation 0": {notice(noticeMagic, 0), 0},
 		"another packet":                {notice("", 7), 0},
 		"a key was removed from a snapshot's disk": {func(t *testing.T, n *node) {
 			NotifyRevoked(t.Context(), n.service.Machine, n.service.Online(), heartbeat(me, 7, 100), []uint64{0xcb})

@@ -22,7 +22,7 @@ import (
 // seconds to read its disks again, as for a new login of iSCSI, and a node whose disk hangs cannot read them at all.
 // Without a notice, it would keep its locks and services meanwhile.
 //
-// A notice has noticeMark, one byte with the sender's number, and values of eight bytes in big-endian order. Each value is
+// A notice has noticeMagic, one byte with the sender's number, and values of eight bytes in big-endian order. Each value is
 // made from a generation, the random number that the kernel has chosen for one of the receiver's heartbeats:
 //
 //	value                    the receiver resets if
@@ -36,8 +36,8 @@ import (
 // Other versions read these messages, so the layout never changes.
 
 const (
-	noticeMark = "o2cb-fenced\x01"
-	valueBytes = 8
+	noticeMagic = "o2cb-fenced\x01"
+	valueBytes  = 8
 	// maxValues is the number of values in one packet.
 	maxValues = 128
 	// noticeRepeats is how many notices span a second.
@@ -74,7 +74,7 @@ func repeatNotices(ctx context.Context, m host.Machine, c *cluster.Cluster, to c
 // sendNotices sends some values to a node once. Without values it sends nothing.
 func sendNotices(m host.Machine, c *cluster.Cluster, to cluster.Node, values []uint64) {
 	for chunk := range slices.Chunk(values, maxValues) {
-		notice := append([]byte(noticeMark), byte(c.Local().Number))
+		notice := append([]byte(noticeMagic), byte(c.Local().Number))
 		for _, value := range chunk {
 			notice = binary.BigEndian.AppendUint64(notice, value)
 		}
@@ -84,7 +84,7 @@ func sendNotices(m host.Machine, c *cluster.Cluster, to cluster.Node, values []u
 
 // parseNotice returns the sender's number and the values of a notice. ok is false for any other message.
 func parseNotice(message []byte) (sender int, values []uint64, ok bool) {
-	body, found := bytes.CutPrefix(message, []byte(noticeMark))
+	body, found := bytes.CutPrefix(message, []byte(noticeMagic))
 	if !found || len(body) == 0 {
 		return 0, nil, false
 	}

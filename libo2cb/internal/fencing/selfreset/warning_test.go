@@ -113,7 +113,7 @@ func TestWarningThenReset(t *testing.T) {
 func TestShortNoticesAreIgnored(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t)
-		n.notices = [][]byte{nil, []byte(noticeMark), []byte(noticeMark + "\x00"), []byte(noticeMark + "\x00\x07")}
+		n.notices = [][]byte{nil, []byte(noticeMagic), []byte(noticeMagic + "\x00"), []byte(noticeMagic + "\x00\x07")}
 		n.service.receiveNotices(t.Context())
 		if n.resets != 0 {
 			t.Error("the node resets")

@@ -31,9 +31,9 @@ type Stamp struct {
 	Time time.Time
 }
 
-// A packet has the text in mark, a header, the keys and the heartbeats. Other versions read it, so it may only grow at its end.
+// A packet has the text in magic, a header, the keys and the heartbeats. Other versions read it, so it may only grow at its end.
 const (
-	mark = "o2cb-watchdog\x01"
+	magic = "o2cb-watchdog\x01"
 	// These fit into one Ethernet frame.
 	maxKeys, maxHeartbeats = 128, 32
 )
@@ -62,7 +62,7 @@ func (m Message) encode() []byte {
 	if m.Heard.Boot != 0 {
 		h.HeardNanos = m.Heard.Time.UnixNano()
 	}
-	packet := []byte(mark)
+	packet := []byte(magic)
 	for _, part := range []any{h, m.Keys, m.Heartbeats} {
 		packet, _ = binary.Append(packet, binary.BigEndian, part) // they have only numbers
 	}
@@ -71,7 +71,7 @@ func (m Message) encode() []byte {
 
 // Parse decodes the data of an echo request. ok is false unless it is a complete message.
 func Parse(packet []byte) (m Message, ok bool) {
-	packet, ok = bytes.CutPrefix(packet, []byte(mark))
+	packet, ok = bytes.CutPrefix(packet, []byte(magic))
 	if !ok {
 		return Message{}, false
 	}

@@ -228,9 +228,9 @@ func FuzzParse(f *testing.F) {
 			f.Errorf("accepts the first %d bytes", size)
 		}
 	}
-	for _, foreign := range [][]byte{[]byte(packet[len(mark):]), Message{From: 3}.encode()} {
+	for _, foreign := range [][]byte{[]byte(packet[len(magic):]), Message{From: 3}.encode()} {
 		if _, ok := Parse(foreign); ok {
-			f.Errorf("accepts %q, which lacks the mark or the boot", foreign)
+			f.Errorf("accepts %q, which lacks the magic or the boot", foreign)
 		}
 	}
 	f.Add([]byte(packet))

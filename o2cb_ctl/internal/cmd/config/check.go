@@ -323,7 +323,7 @@ func fixForm(ctx context.Context, env *front.Env, f fixableFile, yes bool) error
 	if err != nil {
 		return fmt.Errorf("cannot fix the file's format: %w", err)
 	}
-	if nul := widetext.Unmarked(f.name, string(text)); nul != nil {
+	if nul := widetext.MissingBOM(f.name, string(text)); nul != nil {
 		return nul
 	}
 	plain, findings := f.parse(f.name, text)

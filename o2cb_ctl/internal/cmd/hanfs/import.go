@@ -49,7 +49,7 @@ Exit status:
 					return err
 				}
 				plain, _ := textfile.Decode(string(text))
-				if nul := widetext.Unmarked(file, plain); nul != nil {
+				if nul := widetext.MissingBOM(file, plain); nul != nil {
 					return nul
 				}
 				if err := pacemaker.Refuse(plain); err != nil {

@@ -32,7 +32,7 @@ func TestNonblockWhileHeartbeatStarts(t *testing.T) {
 	if err := os.MkdirAll(env.Path("/run/o2cb"), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	defer dlmfs.MarkStarting(env.Root)()
+	defer dlmfs.BlockJoins(env.Root)()
 	verb := newLock(env)
 	verb.SetContext(t.Context())
 	err := lockOptions{wanted: lockRequest{Nonblock: true}}.run(verb, env, "cron", "job", []string{"true"})

@@ -55,7 +55,7 @@ func TestFakeMountDoesNothing(t *testing.T) {
 	}
 }
 
-// A mount with trust-disks skips the checks, but must still claim the start and register its key.
+// A mount with trust-disks skips the checks, but must still take the start lock and register its key.
 func TestJoins(t *testing.T) {
 	for options, want := range map[string]bool{"rw": true, "trust-disks": true, "remount": false, "nocluster": false} {
 		l, err := parse([]string{"/dev/sdb", "/srv", "-o", options})

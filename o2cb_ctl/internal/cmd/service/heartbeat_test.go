@@ -70,27 +70,27 @@ func (s *testService) addRegion(users int16) string {
 // addOwnRegion adds a region whose only user is the service.
 func (s *testService) addOwnRegion() string {
 	region := s.addRegion(1)
-	fixture.Must(s.t, s.writeMarker(region))
+	fixture.Must(s.t, s.writeRecord(region))
 	return region
 }
 
-func (s *testService) hasMarker(region string) bool {
-	_, err := os.Stat(s.markerFile(region))
+func (s *testService) hasRecord(region string) bool {
+	_, err := os.Stat(s.recordFile(region))
 	return err == nil
 }
 
 // A second reference of the service would never be released. A missing one lets an unmount stop the heartbeat.
 func TestStartHeartbeats(t *testing.T) {
 	for _, test := range []struct {
-		name            string
-		have            *cluster.Cluster
-		marked, running bool
-		wantStart       bool
+		name              string
+		have              *cluster.Cluster
+		recorded, running bool
+		wantStart         bool
 	}{
 		{name: "first start", have: &cluster.Cluster{}, wantStart: true},
-		{name: "reload", have: &cluster.Cluster{}, marked: true, running: true},
+		{name: "reload", have: &cluster.Cluster{}, recorded: true, running: true},
 		{name: "started by a mount", have: &cluster.Cluster{}, running: true, wantStart: true},
-		{name: "stopped by hand", have: &cluster.Cluster{}, marked: true, wantStart: true},
+		{name: "stopped by hand", have: &cluster.Cluster{}, recorded: true, wantStart: true},
 		{name: "global mode", have: &cluster.Cluster{HeartbeatMode: cluster.GlobalHeartbeat}},
 		{name: "no cluster"},
 	} {
@@ -98,8 +98,8 @@ func TestStartHeartbeats(t *testing.T) {
 		s.addOwnRegion() // another region must not count
 		region := s.addRegion(1)
 		fixture.File(t, s.HeartbeatsFile(), "UUID="+region+"\n")
-		if test.marked {
-			fixture.Must(t, s.writeMarker(region))
+		if test.recorded {
+			fixture.Must(t, s.writeRecord(region))
 		}
 		if !test.running {
 			fixture.Must(t, os.RemoveAll(filepath.Join(s.Root, regionsDir, region)))
@@ -116,8 +116,8 @@ func TestStartHeartbeats(t *testing.T) {
 		if s.output.String() != want || (err != nil) != test.wantStart {
 			t.Errorf("%s: got %q and %v, want %q", test.name, s.output.String(), err, want)
 		}
-		if s.hasMarker(region) != test.marked {
-			t.Errorf("%s: the marker has changed without a start", test.name)
+		if s.hasRecord(region) != test.recorded {
+			t.Errorf("%s: the record has changed without a start", test.name)
 		}
 	}
 }
@@ -178,8 +178,8 @@ func TestOfflineStopsOnlyOwnHeartbeats(t *testing.T) {
 	if err := s.offline(); !errors.Is(err, heartbeat.ErrHalfStarted) {
 		t.Errorf("got %v, want the failure of the heartbeat's stop", err)
 	}
-	if !s.hasMarker(own) {
-		t.Error("the marker is gone, although the service still has its reference")
+	if !s.hasRecord(own) {
+		t.Error("the record is gone, although the service still has its reference")
 	}
 
 	s.addRegion(1)
@@ -207,17 +207,17 @@ func (f onWrite) Write(p []byte) (int, error) {
 func TestOwnHeartbeatHasJustStopped(t *testing.T) {
 	s := newTestService(t)
 	region := s.addOwnRegion()
-	// The stop announces its wait for this claim, which lets the test remove the region at that moment.
-	_, unclaim, err := startlock.Claim(t.Context(), s.Root, region)
+	// The stop announces its wait for this start lock, which lets the test remove the region at that moment.
+	_, releaseStartLock, err := startlock.Take(t.Context(), s.Root, region)
 	fixture.Must(t, err)
-	defer unclaim()
+	defer releaseStartLock()
 	s.Std.Err = onWrite(func() {
 		fixture.Must(t, os.RemoveAll(filepath.Join(s.Root, regionsDir, region)))
-		unclaim()
+		releaseStartLock()
 	})
 	ended, err := s.stopOwnHeartbeats(&libo2cb.InUseError{Regions: []cluster.Region{{Name: region}}})
-	if !ended || err != nil || s.hasMarker(region) {
-		t.Errorf("got %t, %v; the marker stays: %t", ended, err, s.hasMarker(region))
+	if !ended || err != nil || s.hasRecord(region) {
+		t.Errorf("got %t, %v; the record stays: %t", ended, err, s.hasRecord(region))
 	}
 }
 

@@ -76,7 +76,7 @@ func TestDryRunRefuses(t *testing.T) {
 
 // TestHasOtherUser: the stop of the service drops only its own references, and those of former mounts.
 func TestHasOtherUser(t *testing.T) {
-	s := &service{Env: &front.Env{Root: fixture.Lay(t, map[string]string{markerDir + "/OWN": ""}, nil)}}
+	s := &service{Env: &front.Env{Root: fixture.Lay(t, map[string]string{recordDir + "/OWN": ""}, nil)}}
 	for h, want := range map[libo2cb.Heartbeat]bool{
 		{Region: "OWN"}:                                  true,
 		{Region: "OWN", References: 1}:                   false,

@@ -44,11 +44,11 @@ func TestLateMountAfterAbortedStarts(t *testing.T) {
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), 12*time.Minute)
 		defer cancel()
-		claim, err := w.point.Claim()
+		waitLock, err := w.point.Lock()
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer claim.Close()
+		defer waitLock.Close()
 		done := make(chan error, 1)
 		go func() { done <- w.wait(ctx, mount) }()
 		for w.point.WaitsFor().Reason != latemount.Unmounted {
@@ -72,11 +72,11 @@ func TestAttemptIsAnnounced(t *testing.T) {
 	disk := newImage(t)
 	disk.setMounted(true)
 	w := newWaiter(t, disk.Name())
-	claim, err := w.point.Claim()
+	waitLock, err := w.point.Lock()
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer claim.Close()
+	defer waitLock.Close()
 	var event string
 	err = w.wait(t.Context(), func(context.Context, []fstab.Line, fstab.Line) error {
 		event = w.point.WaitsFor().Event
