@@ -81,16 +81,16 @@ const (
 
 // Refused reports that a server did not provide a disk.
 type Refused struct {
-	Why  string
-	Mend string // the fix; may be empty
+	Found string
+	Fix   string // may be empty
 }
 
 // Error returns cause and fix in one line.
 func (e *Refused) Error() string {
-	if e.Mend == "" {
-		return e.Why
+	if e.Fix == "" {
+		return e.Found
 	}
-	return e.Why + "; " + e.Mend
+	return e.Found + "; " + e.Fix
 }
 
 // Negotiate requests the named disk from a server. An empty name selects the server's only disk.

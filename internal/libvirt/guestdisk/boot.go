@@ -64,7 +64,7 @@ func (b *Boot) note(format string, args ...any) {
 
 // refuse records a reason to refuse the boot. Only the first reason is kept.
 func (b *Boot) refuse(target, format string, args ...any) {
-	b.doubt = cmp.Or(b.doubt, &Refusal{Disk: target, Cause: fmt.Sprintf(format, args...)})
+	b.doubt = cmp.Or(b.doubt, &Refusal{Disk: target, Found: fmt.Sprintf(format, args...)})
 }
 
 // untrusted ends the cause of a refusal that is due to a tainted record.

@@ -25,7 +25,7 @@ import (
 
 // Refusal says why a boot could lose data.
 type Refusal struct {
-	Cause string // a sentence for the administrator
+	Found string // a sentence for the administrator
 	Disk  string // the target of the disk; empty if the doubt is about all disks
 
 	hint   string // which images to consider
@@ -53,9 +53,9 @@ func (r *Refusal) Fix(file, editor string) string {
 // checks that a backup in progress would fail.
 func (b *Boot) Check(running bool) *Refusal {
 	if b.damage != nil {
-		b.doubt = &Refusal{Cause: "the record of its disks cannot be used: " + b.damage.Error()}
+		b.doubt = &Refusal{Found: "the record of its disks cannot be used: " + b.damage.Error()}
 	} else if host := b.olderHost(); host != "" {
-		b.doubt = &Refusal{Cause: "an older o2cb on " + host + " has run it last, and has not recorded its disks"}
+		b.doubt = &Refusal{Found: "an older o2cb on " + host + " has run it last, and has not recorded its disks"}
 	} else {
 		b.checkImages(running)
 	}
@@ -102,7 +102,7 @@ func (b *Boot) checkImages(running bool) {
 		}
 		if sameImage(d, r) && b.hasWrongFormat(d) {
 			b.doubt = cmp.Or(b.doubt, &Refusal{
-				Cause: d.Image + " is a qcow2 image, but its driver type is raw",
+				Found: d.Image + " is a qcow2 image, but its driver type is raw",
 				Disk:  d.Target,
 				hint:  "with driver type qcow2",
 			})
@@ -134,7 +134,7 @@ func (b *Boot) checkImages(running bool) {
 	// A guest that has run before may have made a snapshot that the record has missed.
 	if b.doubt == nil && (b.ran || b.Serial > 0) {
 		for overlay, image := range b.overlays(images) {
-			b.doubt = &Refusal{Cause: overlay + " is an overlay of " + image + ", and can have newer data", Disk: images[image],
+			b.doubt = &Refusal{Found: overlay + " is an overlay of " + image + ", and can have newer data", Disk: images[image],
 				hint: overlay + " with driver type qcow2 to keep that data, otherwise " + image}
 		}
 	}
@@ -147,7 +147,7 @@ func (b *Boot) checkVanishedImages(images map[string]string) {
 		_, err := os.Stat(r.Image)
 		hasVanished := images[r.Image] != "" && errors.Is(err, fs.ErrNotExist)
 		if _, shared, _ := b.host.VolumeOf(r.Image); shared && r.inUse() && hasVanished {
-			b.doubt = &Refusal{Cause: r.Image + " was deleted or renamed while the guest runs",
+			b.doubt = &Refusal{Found: r.Image + " was deleted or renamed while the guest runs",
 				rescue: "do not stop the guest, which still has the data; type on its host: " +
 					fmt.Sprintf("virsh blockcopy %s %s %s --wait --pivot --transient-job",
 						shellword.Quote(b.domain.Name), shellword.Quote(r.Target), shellword.Quote(r.Image+".saved"))}

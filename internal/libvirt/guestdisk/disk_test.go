@@ -105,7 +105,7 @@ func (w world) next(defined string) (string, *Boot) {
 	b, err := Resolve(w.host, w.domain(defined, false))
 	w.must(err)
 	if r := b.Check(false); r != nil {
-		return "refused: " + strings.ReplaceAll(r.Cause, w.dir+"/", ""), nil
+		return "refused: " + strings.ReplaceAll(r.Found, w.dir+"/", ""), nil
 	}
 	root, err := guestlock.ParseElement(b.XML)
 	w.must(err)
@@ -137,7 +137,7 @@ func (w world) play(script string) {
 			}
 		case "virsh":
 			r, err := Verify(w.host, w.domain(first, false))
-			if w.must(err); (r == nil) != (second == "ok") || r != nil && !strings.Contains(r.Cause, second) {
+			if w.must(err); (r == nil) != (second == "ok") || r != nil && !strings.Contains(r.Found, second) {
 				w.Fatalf("%s: got %v", step, r)
 			}
 		case "live":

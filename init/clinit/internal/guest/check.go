@@ -106,7 +106,7 @@ func load(locks guestlock.Host, name string, g cltab.Guest) (*guestdisk.Boot, mi
 // the guest is taken to run on some host.
 func unsafeBoot(b *guestdisk.Boot, file string, running bool) *mistake {
 	if r := b.Check(running); r != nil {
-		return &mistake{"a boot of " + b.Domain.Name + " that could lose data: " + r.Cause,
+		return &mistake{"a boot of " + b.Domain.Name + " that could lose data: " + r.Found,
 			"the images that it last ran with", r.Fix(file, "")}
 	}
 	return nil

@@ -43,7 +43,7 @@ func (s *Service) watchPeer(ctx context.Context, p *peer) {
 		seen := s.observe(o, s.currentSettings())
 		s.updateState(p, func(state *peerState) {
 			state.suspect = seen.suspected
-			state.problem = seen.problem
+			state.found = seen.found
 			state.fix = seen.fix
 		})
 		s.logChanges(p, before, seen)
@@ -72,8 +72,8 @@ type observation struct {
 	suspected bool
 	mayAct    bool                              // the settings allow switching a suspect off
 	blocks    map[cluster.Region]liveness.Block // the heartbeat blocks of a suspect
-	problem   string                            // why automatic fencing does not work
-	fix       string                            // the advice for problem
+	found     string                            // why automatic fencing does not work
+	fix       string                            // the advice for found
 }
 
 // observe decides once whether a node is a suspect. It switches nothing off.
@@ -95,9 +95,9 @@ func (s *Service) observe(o *observer, set *settings.Settings) observation {
 			return
 		}
 		seen.lastBeat = v.LastBeat(r.node)
-		seen.problem, seen.fix = r.problem(v)
+		seen.found, seen.fix = r.problem(v)
 		if seen.fix != "" {
-			seen.problem += "; " + seen.fix
+			seen.found += "; " + seen.fix
 		}
 		withinDeadTime := now.Sub(seen.lastBeat) < c.Timing.DeadTime()
 		missesPings = withinDeadTime && now.Sub(v.Answered[r.node]) > netSilence
@@ -139,8 +139,8 @@ func parseFenceAfter(set *settings.Settings) (after time.Duration, mayAct bool) 
 
 // logChanges logs a problem that has begun or ended, and a new suspicion.
 func (s *Service) logChanges(p *peer, before peerState, seen observation) {
-	if seen.problem != before.problem {
-		s.log.Warnf("%s", cmp.Or(seen.problem, "the problem with the automatic fencing of node "+p.name+" has ended"))
+	if seen.found != before.found {
+		s.log.Warnf("%s", cmp.Or(seen.found, "the problem with the automatic fencing of node "+p.name+" has ended"))
 	}
 	if seen.suspected && !before.suspect {
 		silence := seen.at.Sub(seen.lastBeat)

@@ -23,7 +23,7 @@ type Report struct {
 	Node         string
 	Agent        string // empty if the node's fence file has an error
 	State        string // Ready, Unchecked or Failed
-	Problem      string // why the state is Failed
+	Found        string // why the state is Failed
 	Fix          string // set if the network is at fault, and not the device
 	LeftOff      string // why the fenced node was not switched on again
 	DrillPending bool   // no administrator has switched the running node off with this device yet
@@ -61,10 +61,10 @@ func (p *peer) report() Report {
 	switch {
 	case deviceErr != nil:
 		r.State = Failed
-		r.Problem = deviceErr.Error()
-	case p.state.problem != "":
+		r.Found = deviceErr.Error()
+	case p.state.found != "":
 		r.State = Failed
-		r.Problem = p.state.problem
+		r.Found = p.state.found
 		r.Fix = p.state.fix
 	case p.state.trust == trusted:
 		r.State = Ready

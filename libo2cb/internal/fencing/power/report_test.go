@@ -106,7 +106,7 @@ func TestLogAndReport(t *testing.T) {
 			}
 			log.expect(t, tt.log)
 			report := service.Reports()[0]
-			if !strings.Contains(report.Problem, tt.problem) || (report.State == Failed) != (tt.problem != "") {
+			if !strings.Contains(report.Found, tt.problem) || (report.State == Failed) != (tt.problem != "") {
 				t.Errorf("the report is %+v", report)
 			}
 			if report.DrillPending != (s.fileErr == nil) {

@@ -53,8 +53,8 @@ type peerState struct {
 	err     error  // of the device's last check, or of the last attempt to use it
 	drilled bool   // an administrator has switched the running node off with this device
 	suspect bool   // the node looks dead
-	problem string // why the node would not be fenced automatically, although its device may work
-	fix     string // the advice for problem
+	found   string // why the node would not be fenced automatically, although its device may work
+	fix     string // the advice for found
 	leftOff string // why the machine was not switched on after this node's last fence of it
 }
 
