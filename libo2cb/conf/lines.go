@@ -59,6 +59,6 @@ func (l *Lines) Note(column int, severity cluster.Severity, code cluster.Code, f
 
 // Sorted returns the findings sorted by position.
 func (l *Lines) Sorted() Findings {
-	cluster.Findings(l.Findings).Sort()
+	l.Findings.Sort()
 	return l.Findings
 }

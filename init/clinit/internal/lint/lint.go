@@ -53,7 +53,7 @@ func Check(root string, table *cltab.Table) (findings conf.Findings) {
 		findings = append(findings, pacemakerAgents(lines)...)
 		findings = append(findings, loneLevels(slices.DeleteFunc(lines, cltab.Line.Generated), table.Boot[name])...)
 	}
-	cluster.Findings(findings).Sort()
+	findings.Sort()
 	return findings
 }
 

@@ -69,7 +69,7 @@ func Untrusted(node string, table *cltab.Table) (findings conf.Findings) {
 			check(table.Setting(name), kindOutput, path)
 		}
 	}
-	cluster.Findings(findings).Sort()
+	findings.Sort()
 	return findings
 }
 
