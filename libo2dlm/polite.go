@@ -247,7 +247,7 @@ func (b *blockingRequest) lockOrRemove(claimFD int) (int, error) {
 	r := b.resource
 	d := r.domain
 	d.mu.Lock()
-	d.flags.chores++
+	d.chores++
 	d.mu.Unlock()
 	defer d.endChore()
 	fd, err := b.lock(claimFD, true)
