@@ -38,11 +38,11 @@ func page(t *testing.T, name string) string {
 // sections returns what stands below each heading, by heading. The level is the number
 // of its # signs.
 func sections(text string, level int) map[string]string {
-	mark := strings.Repeat("#", level) + " "
+	prefix := strings.Repeat("#", level) + " "
 	found := map[string]string{}
 	heading := ""
 	for line := range strings.Lines(text) {
-		switch title, ok := strings.CutPrefix(line, mark); {
+		switch title, ok := strings.CutPrefix(line, prefix); {
 		case ok:
 			heading = strings.TrimSpace(title)
 			found[heading] = ""

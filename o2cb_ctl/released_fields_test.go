@@ -71,11 +71,11 @@ func (s *schemaPart) lines(definitions map[string]*schemaPart, path string, abov
 	case []any: // a list
 		kind, optional = of[0].(string), true
 	}
-	mark := ""
+	suffix := ""
 	if optional {
-		mark = "?"
+		suffix = "?"
 	}
-	*to = append(*to, fmt.Sprintf("%s %s%s", strings.TrimSpace(path), kind, mark))
+	*to = append(*to, fmt.Sprintf("%s %s%s", strings.TrimSpace(path), kind, suffix))
 	for _, value := range s.Enum {
 		*to = append(*to, fmt.Sprintf("%s can be %q", path, value))
 	}

@@ -45,7 +45,7 @@ func NewRoot(std Streams, cmd *cobra.Command) *cobra.Command {
 func NewProgram(std Streams, cmd *cobra.Command) *cobra.Command {
 	cmd.CompletionOptions.DisableDefaultCmd = true
 	cmd.Flags().BoolP("help", "h", false, "print this help")
-	MarkUsage(cmd)
+	WrapUsageErrors(cmd)
 	return NewRoot(std, cmd)
 }
 
@@ -75,7 +75,7 @@ func Fail(cmd *cobra.Command, err error, status int) int {
 	message := err.Error()
 	if wrong, is := errors.AsType[UsageError](err); is {
 		status = StatusUsage
-		if wrong.advice == "" {
+		if wrong.fix == "" {
 			message += "; " + seeHelp(cmd.Name())
 		}
 	}
@@ -96,15 +96,15 @@ func Reworded(message string, err error) error { return explained{message, err} 
 
 // UsageError reports a wrong command line.
 type UsageError struct {
-	err    error
-	advice string // what to type instead; "" when the message has it, or nothing is known
+	err error
+	fix string // what to type instead; "" when the message has it, or nothing is known
 }
 
 func (e UsageError) Error() string {
-	if e.advice == "" {
+	if e.fix == "" {
 		return e.err.Error()
 	}
-	return e.err.Error() + "; " + e.advice
+	return e.err.Error() + "; " + e.fix
 }
 
 func (e UsageError) Unwrap() error { return e.err }
@@ -113,7 +113,7 @@ func (e UsageError) Unwrap() error { return e.err }
 func BadUsage(err error) error { return UsageError{err: err} }
 
 // Instead is like BadUsage, and adds advice on what to type instead.
-func Instead(err error, advice string) error { return UsageError{err, advice} }
+func Instead(err error, fix string) error { return UsageError{err, fix} }
 
 // IsUsage reports whether an error is or wraps a [UsageError].
 func IsUsage(err error) bool {

@@ -17,9 +17,9 @@ import (
 
 // This file explains a wrong command line: what is wrong, and what the user has probably meant.
 
-// MarkUsage makes c and all its subcommands report wrong flags and arguments as a [UsageError] that shows the
+// WrapUsageErrors makes c and all its subcommands report wrong flags and arguments as a [UsageError] that shows the
 // correct form.
-func MarkUsage(c *cobra.Command) {
+func WrapUsageErrors(c *cobra.Command) {
 	c.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		if errors.Is(err, pflag.ErrHelp) {
 			return err
@@ -39,7 +39,7 @@ func MarkUsage(c *cobra.Command) {
 		}
 	}
 	for _, child := range c.Commands() {
-		MarkUsage(child)
+		WrapUsageErrors(child)
 	}
 }
 

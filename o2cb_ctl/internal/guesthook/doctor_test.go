@@ -10,7 +10,7 @@ import (
 
 func TestFindings(t *testing.T) {
 	guest := func(state State) []Guest {
-		return []Guest{{Name: "vm1", State: state, Problem: "its problem"}}
+		return []Guest{{Name: "vm1", State: state, Found: "its problem"}}
 	}
 	both := []string{"alpha", "beta"}
 	for name, test := range map[string]struct {

@@ -44,7 +44,7 @@ func TestGuestAlreadyRunsTwice(t *testing.T) {
 		m.launch(g)
 		m.enable()
 	}
-	if got := beta.only(); got.State != Conflict || !strings.Contains(got.Problem, "also runs on alpha") || !strings.Contains(got.Fix, "failed migration") {
+	if got := beta.only(); got.State != Conflict || !strings.Contains(got.Found, "also runs on alpha") || !strings.Contains(got.Fix, "failed migration") {
 		t.Errorf("%+v", got)
 	}
 	alpha.stop(g)
@@ -88,13 +88,13 @@ func TestProgramWithoutTheHook(t *testing.T) {
 	alpha := w.machine("alpha")
 	program := alpha.path("it's o2cb_ctl")
 	w.must(alpha.writeScript(script(program)))
-	for _, code := range []string{"", "a later version with " + keeperJob, "0.1.0", keeperJob} {
+	for _, code := range []string{"", "a later version with " + holderJob, "0.1.0", holderJob} {
 		if code != "" {
 			w.write(program, code)
 			w.must(os.Chmod(program, 0o755))
 		}
 		s, err := alpha.Survey(t.Context())
-		if want := strings.Contains(code, keeperJob); err != nil || s.Enabled != want || strings.Contains(s.Broken, program) == want {
+		if want := strings.Contains(code, holderJob); err != nil || s.Enabled != want || strings.Contains(s.Broken, program) == want {
 			t.Errorf("program %q: %+v, %v", code, s, err)
 		}
 	}

@@ -21,14 +21,14 @@ import (
 
 // This file keeps the firmware state of a guest, which is its TPM and its UEFI variables, available to all hosts.
 //
-// The state stays in the host's own files, and the keeper writes copies to the volumes. The files cannot simply
+// The state stays in the host's own files, and the holder writes copies to the volumes. The files cannot simply
 // live on a volume: libvirt then refuses to migrate a guest with swtpm 0.7, and libvirt 9.0 deletes the state after
 // a failed migration. A migration carries the state in QEMU's stream.
 
 // restoreFirmware gives this host the state with which the guest last ran. For a migration, QEMU does that. In both
 // cases restoreFirmware first makes a backup of any content that would otherwise be lost. The caller has locked the
 // guest.
-func (k *keeper) restoreFirmware(m mode) error {
+func (k *holder) restoreFirmware(m mode) error {
 	here := k.host.Name()
 	for _, file := range k.Set.Domain.Firmware {
 		if err := k.restoreFirmwareFile(file, here, m); err != nil {
@@ -39,7 +39,7 @@ func (k *keeper) restoreFirmware(m mode) error {
 }
 
 // restoreFirmwareFile is restoreFirmware for one file. here is the name of this host.
-func (k *keeper) restoreFirmwareFile(file, here string, m mode) error {
+func (k *holder) restoreFirmwareFile(file, here string, m mode) error {
 	d := k.Set.Domain
 	// saved is the current copy on the volumes, or nil. author is the host that has written it.
 	saved, author, err := k.host.SavedFirmware(d, file)
@@ -58,7 +58,7 @@ func (k *keeper) restoreFirmwareFile(file, here string, m mode) error {
 	localIsCurrent := len(local) > 0 && (len(shared) > 0 || startsWithOwnState)
 	ownCopy := k.Set.volumes()[0].Path(d.UUID, guestlock.FirmwareCopy(here, file))
 	supersedesCopy := localIsCurrent && !bytes.Equal(local, saved)
-	// Back up the copy if the keeper may soon replace it with other content. That also applies to a migration
+	// Back up the copy if the holder may soon replace it with other content. That also applies to a migration
 	// from a host with an older hook: such a hook restores nothing, so the guest may arrive with a blank TPM.
 	if supersedesCopy || (m == incoming && !k.lastIsRecorded()) {
 		if err := k.keep(ownCopy, saved, "the copy of "+file); err != nil {
@@ -91,7 +91,7 @@ func (k *keeper) restoreFirmwareFile(file, here string, m mode) error {
 
 // keep makes a backup of state that is about to be replaced. The backup's path is name, followed by a checksum of
 // the content. what names the state in the log.
-func (k *keeper) keep(name string, content []byte, what string) error {
+func (k *holder) keep(name string, content []byte, what string) error {
 	if len(content) == 0 {
 		return nil
 	}
@@ -105,7 +105,7 @@ func commit(path string, content []byte) error {
 }
 
 // saveFirmware copies the state to the volumes if it has changed.
-func (k *keeper) saveFirmware() {
+func (k *holder) saveFirmware() {
 	d := k.Set.Domain
 	if len(d.Firmware) == 0 || !k.hasFirmware() {
 		return
@@ -130,7 +130,7 @@ func (k *keeper) saveFirmware() {
 	k.firmware.failed = err != nil
 }
 
-// firmwareState is what a keeper remembers between calls of saveFirmware.
+// firmwareState is what a holder remembers between calls of saveFirmware.
 type firmwareState struct {
 	current bool      // this host's files have the guest's state
 	saved   [2]string // the versions at the last two copies
@@ -139,7 +139,7 @@ type firmwareState struct {
 
 // hasFirmware reports whether this host's files have the guest's state. The destination of a migration has blank ones until
 // the guest runs there. It also waits until the source has made its last copy.
-func (k *keeper) hasFirmware() bool {
+func (k *holder) hasFirmware() bool {
 	if !k.firmware.current {
 		if live, err := k.host.Live(k.Set.Domain.Name); err == nil && live.Running && k.QEMU.Alive() {
 			others, err := k.Set.otherHosts()
@@ -151,7 +151,7 @@ func (k *keeper) hasFirmware() bool {
 
 // copyFirmware writes this host's copies to the volumes, and then names this host as the one whose copies are
 // current.
-func (k *keeper) copyFirmware() error {
+func (k *holder) copyFirmware() error {
 	d, here := k.Set.Domain, k.host.Name()
 	volumes := k.Set.volumes()
 	all, _ := k.host.Volumes() // the guest's own volumes are enough for a failover

@@ -25,7 +25,7 @@ import (
 const (
 	// startLimit is longer than the time for which a volume blocks after a node has died, with the default timeouts.
 	startLimit = 3 * time.Minute
-	// shortLimit applies to waits after which the keeper finishes the work by itself. It is short, because libvirt
+	// shortLimit applies to waits after which the holder finishes the work by itself. It is short, because libvirt
 	// blocks the guest during a call of the hook.
 	shortLimit = 10 * time.Second
 )
@@ -78,7 +78,7 @@ type call struct {
 	out io.Writer // libvirt reads changed XML from here
 }
 
-// onMigrate marks the XML of an incoming migration with a ticket, if the guest has images on OCFS2.
+// onMigrate puts a ticket into the XML of an incoming migration, if the guest has images on OCFS2.
 func (h Host) onMigrate(_ context.Context, c call) error {
 	images, err := h.Shared(c.Domain)
 	if err != nil {
@@ -87,13 +87,13 @@ func (h Host) onMigrate(_ context.Context, c call) error {
 	if len(images) == 0 {
 		// libvirt may still create images on a volume, and copy the disks into them.
 		if len(c.Direct) > 0 {
-			_ = h.mark(c.UUID, copyMark) // an error must not refuse a guest on local disks
+			_ = h.leaveHint(c.UUID, copyHint) // an error must not refuse a guest on local disks
 		}
 		return nil
 	}
-	marked, err := h.issueTicket(c.Domain, c.XML)
+	ticketed, err := h.issueTicket(c.Domain, c.XML)
 	if err == nil {
-		_, err = c.out.Write(marked)
+		_, err = c.out.Write(ticketed)
 	}
 	return err
 }
@@ -110,24 +110,24 @@ func (h Host) onPrepare(ctx context.Context, c call) error {
 
 // onStart covers images that were missing at "prepare", because another hook has mounted their volume since.
 func (h Host) onStart(ctx context.Context, c call) error {
-	if h.hasKeeper(c.UUID) {
+	if h.hasHolder(c.UUID) {
 		return nil
 	}
 	return h.lockForStart(ctx, c, starting)
 }
 
-// lockForStart starts a new keeper, and waits until it has the guest's locks.
+// lockForStart starts a new holder, and waits until it has the guest's locks.
 func (h Host) lockForStart(ctx context.Context, d call, m mode) error {
-	// First stop an old keeper. One remains if libvirtd has died during the guest's last start or stop.
+	// First stop an old holder. One remains if libvirtd has died during the guest's last start or stop.
 	short, cancel := context.WithTimeoutCause(ctx, shortLimit,
 		errors.New("its previous QEMU on this host has not exited, or its volume does not respond: run o2cb_ctl status"))
 	defer cancel()
-	err := h.stopKeeper(short, d.UUID, cmdRelease)
+	err := h.stopHolder(short, d.UUID, cmdRelease)
 	if err == nil {
 		long, cancel := context.WithTimeoutCause(ctx, startLimit,
 			errors.New("its volume does not respond: run o2cb_ctl status"))
 		defer cancel()
-		err = h.startKeeper(long, d, m)
+		err = h.startHolder(long, d, m)
 	}
 	if err != nil {
 		return fmt.Errorf("cannot start %s: %w", d.Name, err)
@@ -135,7 +135,7 @@ func (h Host) lockForStart(ctx context.Context, d call, m mode) error {
 	return nil
 }
 
-// onStarted tells the keeper that the guest runs. If there is no keeper, as when the start began before the hook
+// onStarted tells the holder that the guest runs. If there is no holder, as when the start began before the hook
 // was enabled, it adopts the guest.
 func (h Host) onStarted(ctx context.Context, c call) error {
 	if h.tell(c.UUID, cmdStarted) {
@@ -150,54 +150,54 @@ func (h Host) onReconnect(ctx context.Context, c call) error {
 	return h.adopt(ctx, c.Domain)
 }
 
-// adopt gives a running guest a keeper, unless it has one.
+// adopt gives a running guest a holder, unless it has one.
 func (h Host) adopt(ctx context.Context, d guestlock.Domain) error {
-	if h.hasKeeper(d.UUID) {
+	if h.hasHolder(d.UUID) {
 		return nil
 	}
-	if err := h.startKeeper(ctx, call{Domain: d}, adopting); !errors.Is(err, errHasKeeper) {
+	if err := h.startHolder(ctx, call{Domain: d}, adopting); !errors.Is(err, errHasHolder) {
 		return err
 	}
 	return nil
 }
 
-// onRelease passes the guest's final XML to the keeper, and waits until the keeper has released the locks.
+// onRelease passes the guest's final XML to the holder, and waits until the holder has released the locks.
 func (h Host) onRelease(ctx context.Context, c call) error {
-	// Drop the mark of a restore that has not happened: libvirt also calls "restore" for a guest that runs here,
+	// Drop the hint of a restore that has not happened: libvirt also calls "restore" for a guest that runs here,
 	// and then fails.
-	h.takeMark(c.UUID, restoreMark)
-	h.takeMark(c.UUID, copyMark)
-	if h.hasKeeper(c.UUID) {
+	h.takeHint(c.UUID, restoreHint)
+	h.takeHint(c.UUID, copyHint)
+	if h.hasHolder(c.UUID) {
 		_ = smallfile.Write(h.statePath(c.UUID, ".xml"), c.XML, 0o600) // without it, the last record stays
 	}
 	ctx, cancel := context.WithTimeout(ctx, shortLimit)
 	defer cancel()
-	return h.stopKeeper(ctx, c.UUID, cmdRelease)
+	return h.stopHolder(ctx, c.UUID, cmdRelease)
 }
 
-// A mark is an empty file with which one call tells the next calls what kind of start follows.
+// A hint is an empty file with which one call tells the next calls what kind of start follows.
 const (
-	restoreMark = ".restore" // from saved memory
-	copyMark    = ".copy"    // an incoming migration that has no ticket, because it has no image to lock yet
+	restoreHint = ".restore" // from saved memory
+	copyHint    = ".copy"    // an incoming migration that has no ticket, because it has no image to lock yet
 )
 
-func (h Host) mark(uuid, mark string) error {
+func (h Host) leaveHint(uuid, hint string) error {
 	if _, err := smallfile.MakeDirectory(h.path(stateDir)); err != nil {
 		return err
 	}
-	return smallfile.Write(h.statePath(uuid, mark), nil, 0o600)
+	return smallfile.Write(h.statePath(uuid, hint), nil, 0o600)
 }
 
-// hasMark ignores an old mark, because a start can fail without any further call.
-func (h Host) hasMark(uuid, mark string) bool {
-	info, err := os.Stat(h.statePath(uuid, mark))
+// hasHint ignores an old hint, because a start can fail without any further call.
+func (h Host) hasHint(uuid, hint string) bool {
+	info, err := os.Stat(h.statePath(uuid, hint))
 	return err == nil && time.Since(info.ModTime()) <= ticketLife
 }
 
-// takeMark is like hasMark, but also removes the mark.
-func (h Host) takeMark(uuid, mark string) bool {
-	found := h.hasMark(uuid, mark)
-	_ = os.Remove(h.statePath(uuid, mark))
+// takeHint is like hasHint, but also removes the hint.
+func (h Host) takeHint(uuid, hint string) bool {
+	found := h.hasHint(uuid, hint)
+	_ = os.Remove(h.statePath(uuid, hint))
 	return found
 }
 
@@ -215,14 +215,14 @@ const (
 // issueTicket returns the XML of an incoming migration with a new ticket.
 func (h Host) issueTicket(d guestlock.Domain, text []byte) ([]byte, error) {
 	ticket := rand.Text()
-	marked, err := withTicket(text, ticket)
+	ticketed, err := withTicket(text, ticket)
 	if err != nil {
 		return nil, err
 	}
 	if _, err := smallfile.MakeDirectory(h.path(stateDir)); err != nil {
 		return nil, err
 	}
-	return marked, smallfile.Write(h.statePath(d.UUID, ".ticket"), []byte(ticket), 0o600)
+	return ticketed, smallfile.Write(h.statePath(d.UUID, ".ticket"), []byte(ticket), 0o600)
 }
 
 // hasTicket reports whether the XML is that of a migration which is arriving now.

@@ -73,18 +73,21 @@ func TestTicketExcusesOneMigration(t *testing.T) {
 	w := newWorld(t)
 	alpha, beta, g := w.machine("alpha"), w.machine("beta"), w.guest(1, w.disk("a"))
 	w.must(alpha.start(g))
-	for name, spoil := range map[string]func(marked string) string{
+	for name, spoil := range map[string]func(ticketed string) string{
 		"other XML": func(string) string { return g.xml() },
-		"offline":   func(marked string) string { w.write(beta.path("etc/libvirt/qemu/vm1.xml"), marked); return marked },
-		"used":      func(marked string) string { w.must(beta.startWith(g, marked)); beta.stop(g); return marked },
-		"expired": func(marked string) string {
+		"offline": func(ticketed string) string {
+			w.write(beta.path("etc/libvirt/qemu/vm1.xml"), ticketed)
+			return ticketed
+		},
+		"used": func(ticketed string) string { w.must(beta.startWith(g, ticketed)); beta.stop(g); return ticketed },
+		"expired": func(ticketed string) string {
 			w.must(os.Chtimes(beta.statePath(g.uuid, ".ticket"), time.Time{}, time.Now().Add(-2*ticketLife)))
-			return marked
+			return ticketed
 		},
 	} {
-		marked, err := beta.call("migrate", g.xml())
+		ticketed, err := beta.call("migrate", g.xml())
 		w.must(err)
-		if beta.startWith(g, spoil(marked)) == nil {
+		if beta.startWith(g, spoil(ticketed)) == nil {
 			t.Fatalf("%s: the guest runs twice", name)
 		}
 	}
@@ -122,7 +125,7 @@ func TestLocalFlocks(t *testing.T) {
 	alpha.refuses(g, "mounted with localflocks")
 	alpha.launch(g)
 	alpha.enable()
-	if got := alpha.only(); got.State != Unprotected || !strings.Contains(got.Problem, "localflocks") {
+	if got := alpha.only(); got.State != Unprotected || !strings.Contains(got.Found, "localflocks") {
 		t.Errorf("%+v", got)
 	}
 }
@@ -182,7 +185,7 @@ func TestDisksOfARunningGuestChange(t *testing.T) {
 	set(w.disk("a"))
 	w.must(beta.start(other))
 	set(w.disk("a"), w.disk("b"))
-	if got := alpha.only(); got.State != Conflict || !strings.Contains(got.Problem, w.image("b")) {
+	if got := alpha.only(); got.State != Conflict || !strings.Contains(got.Found, w.image("b")) {
 		t.Errorf("%+v", got)
 	}
 	beta.stop(other)
@@ -195,13 +198,13 @@ func TestDisksOfARunningGuestChange(t *testing.T) {
 	beta.refuses(w.guest(2, w.disk("renamed")), "another guest")
 }
 
-func TestKilledKeeper(t *testing.T) {
+func TestKilledHolder(t *testing.T) {
 	w := newWorld(t)
 	alpha, beta, g := w.machine("alpha"), w.machine("beta"), w.guest(1, w.disk("a"))
 	w.must(alpha.start(g))
 	for range 3 {
 		w.must(alpha.protect(t.Context(), g.name))
-		w.must(alpha.protect(t.Context(), g.name)) // the keeper has finished replacing its standby
+		w.must(alpha.protect(t.Context(), g.name)) // the holder has finished replacing its standby
 		pid := alpha.readReport(g.uuid).PID
 		w.must(unix.Kill(pid, unix.SIGKILL))
 		beta.refuses(g, "it runs on alpha:")
@@ -223,7 +226,7 @@ func TestLocksLastAsLongAsQEMU(t *testing.T) {
 	w.must(alpha.start(g))
 	w.must(alpha.protect(t.Context(), g.name))
 	alpha.crash(g) // libvirtd is down
-	w.await("the keeper exits", func() bool { return !alpha.hasKeeper(g.uuid) })
+	w.await("the keeper exits", func() bool { return !alpha.hasHolder(g.uuid) })
 	w.must(beta.start(g))
 }
 
@@ -252,5 +255,5 @@ func TestDaemonDiesDuringAStart(t *testing.T) {
 	_, err := alpha.call("prepare", g.xml())
 	w.must(err)
 	w.must(daemon.Process.Kill())
-	w.await("the keeper exits", func() bool { return !alpha.hasKeeper(g.uuid) })
+	w.await("the keeper exits", func() bool { return !alpha.hasHolder(g.uuid) })
 }

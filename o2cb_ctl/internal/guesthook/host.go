@@ -5,14 +5,15 @@
 //
 // libvirt calls [Host.Hook] through a script that [Host.Install] writes. The package uses these words:
 //
-//   - A keeper is a process that holds the locks of one guest for as long as its QEMU runs. The hook starts it, and
+//   - A holder is a process that holds the locks of one guest for as long as its QEMU runs. The hook starts it, and
 //     sends it commands through a FIFO.
-//   - A standby is a second process with the keeper's open files. It takes over if the keeper is killed.
-//   - To adopt a guest is to start a keeper for a guest that already runs.
+//   - A standby is a second process with the holder's open files. It takes over if the holder is killed.
+//   - To adopt a guest is to start a holder for a guest that already runs.
 //   - An image is a file with the data of a guest's disk, and a volume is a mounted OCFS2 file system.
 //   - A daemon is libvirtd or virtqemud.
 //
-// A keeper outlives an upgrade, so its commands and its files in /run must not change.
+// A holder outlives an upgrade, so its commands and its files in /run must not change. Users know it as the keeper: that
+// word stays in its process name "o2cb-guest keeper", in the file name keeper.go, in JSON fields and in messages.
 package guesthook
 
 import (
@@ -108,15 +109,15 @@ func create(v guestlock.Volume, parts ...string) (*os.File, error) {
 
 // stateDir has these files for each guest:
 //
-//   - UUID.fifo carries the commands for its keeper.
-//   - UUID.json is the keeper's report.
+//   - UUID.fifo carries the commands for its holder.
+//   - UUID.json is the holder's report.
 //   - UUID.ticket has the ticket of an incoming migration: see hook.go.
-//   - UUID.restore and UUID.copy mark the kind of the next start: see hook.go.
+//   - UUID.restore and UUID.copy are hints at the kind of the next start: see hook.go.
 //   - UUID.xml is the guest's XML after its QEMU has exited, with its final disks.
 const stateDir = "run/o2cb-libvirt"
 
-// A keeper reads commands of one byte from its FIFO, and ignores unknown ones. The FIFO has a
-// reader for exactly as long as the guest has a keeper.
+// A holder reads commands of one byte from its FIFO, and ignores unknown ones. The FIFO has a
+// reader for exactly as long as the guest has a holder.
 const (
 	cmdCheck   = 'c' // compare the locks with the guest's disks now
 	cmdStarted = 's' // the guest runs
@@ -124,9 +125,9 @@ const (
 	cmdQuit    = 'q' // exit now
 )
 
-// report is what a keeper publishes in UUID.json.
+// report is what a holder publishes in UUID.json.
 type report struct {
-	PID       int      `json:"pid"`                 // the keeper's; 0 if there is no report
+	PID       int      `json:"pid"`                 // the holder's; 0 if there is no report
 	Checks    int      `json:"checks"`              // increases with each comparison of locks and disks
 	Images    []string `json:"images"`              // the writable images that it has locked
 	Conflicts []string `json:"conflicts,omitempty"` // those that another guest or program uses too
@@ -135,7 +136,7 @@ type report struct {
 
 func (h Host) statePath(uuid, suffix string) string { return h.path(stateDir, uuid+suffix) }
 
-// tell sends commands to the guest's keeper, and reports whether there is one.
+// tell sends commands to the guest's holder, and reports whether there is one.
 func (h Host) tell(uuid string, commands ...byte) bool {
 	fd, err := unix.Open(h.statePath(uuid, ".fifo"), unix.O_WRONLY|unix.O_NONBLOCK|unix.O_CLOEXEC, 0)
 	if err != nil {
@@ -143,16 +144,16 @@ func (h Host) tell(uuid string, commands ...byte) bool {
 	}
 	defer unix.Close(fd)
 	if len(commands) > 0 {
-		_, _ = unix.Write(fd, commands) // it fails only if the keeper has just exited
+		_, _ = unix.Write(fd, commands) // it fails only if the holder has just exited
 	}
 	return true
 }
 
-func (h Host) hasKeeper(uuid string) bool { return h.tell(uuid) }
+func (h Host) hasHolder(uuid string) bool { return h.tell(uuid) }
 
-// stopKeeper sends a command and waits until the keeper has released its locks. It repeats the
-// command, because a keeper that is killed forgets it.
-func (h Host) stopKeeper(ctx context.Context, uuid string, command byte) error {
+// stopHolder sends a command and waits until the holder has released its locks. It repeats the
+// command, because a holder that is killed forgets it.
+func (h Host) stopHolder(ctx context.Context, uuid string, command byte) error {
 	for h.tell(uuid, command) {
 		if err := patience.Sleep(ctx, 20*time.Millisecond); err != nil {
 			return err
@@ -161,7 +162,7 @@ func (h Host) stopKeeper(ctx context.Context, uuid string, command byte) error {
 	return nil
 }
 
-// readReport returns the last report of the guest's keeper, or an empty one.
+// readReport returns the last report of the guest's holder, or an empty one.
 func (h Host) readReport(uuid string) (r report) {
 	if text, err := os.ReadFile(h.statePath(uuid, ".json")); err == nil {
 		_ = json.Unmarshal(text, &r)
@@ -169,15 +170,15 @@ func (h Host) readReport(uuid string) (r report) {
 	return r
 }
 
-var errHasKeeper = errors.New("the guest already has a keeper on this host")
+var errHasHolder = errors.New("the guest already has a keeper on this host")
 
-// claim makes this process the guest's only keeper, and returns its FIFO. It fails with errHasKeeper if the guest
+// becomeHolder makes this process the guest's only holder, and returns its FIFO. It fails with errHasHolder if the guest
 // has one.
-func (h Host) claim(uuid string) (*os.File, error) {
+func (h Host) becomeHolder(uuid string) (*os.File, error) {
 	if _, err := smallfile.MakeDirectory(h.path(stateDir)); err != nil {
 		return nil, err
 	}
-	// The guard keeps two new keepers from both passing the test below.
+	// The guard keeps two new holders from both passing the test below.
 	guard, err := lockfile.Open(h.path(stateDir, "lock"))
 	if err != nil {
 		return nil, err
@@ -186,10 +187,10 @@ func (h Host) claim(uuid string) (*os.File, error) {
 	if err := lockfile.Wait(context.Background(), guard, unix.LOCK_EX); err != nil {
 		return nil, err
 	}
-	if h.hasKeeper(uuid) {
-		return nil, errHasKeeper
+	if h.hasHolder(uuid) {
+		return nil, errHasHolder
 	}
-	// A new FIFO cannot contain commands for an earlier keeper.
+	// A new FIFO cannot contain commands for an earlier holder.
 	path := h.statePath(uuid, ".fifo")
 	_ = os.Remove(path)
 	_ = os.Remove(h.statePath(uuid, ".json"))
@@ -200,10 +201,10 @@ func (h Host) claim(uuid string) (*os.File, error) {
 	return os.OpenFile(path, os.O_RDWR, 0)
 }
 
-// startKeeper starts a keeper and waits until it has the locks, or has found that the guest needs none. If ctx ends
-// first, a keeper that adopts a running guest continues to try. Any other keeper exits.
-func (h Host) startKeeper(ctx context.Context, d call, m mode) error {
-	// Keep the keeper from inheriting descriptors. The reader of an inherited pipe would wait for as long as the
+// startHolder starts a holder and waits until it has the locks, or has found that the guest needs none. If ctx ends
+// first, a holder that adopts a running guest continues to try. Any other holder exits.
+func (h Host) startHolder(ctx context.Context, d call, m mode) error {
+	// Keep the holder from inheriting descriptors. The reader of an inherited pipe would wait for as long as the
 	// guest runs.
 	inherited, _ := filepath.Glob("/proc/self/fd/*")
 	for _, link := range inherited {
@@ -216,7 +217,7 @@ func (h Host) startKeeper(ctx context.Context, d call, m mode) error {
 		return undecided(err)
 	}
 	defer definition.Close()
-	cmd := reexec.Command(keeperJob, d.Name, string(m), h.root)
+	cmd := reexec.Command(holderJob, d.Name, string(m), h.root)
 	cmd.Stdin = definition
 	conn, _, err := reexec.Start(cmd)
 	if err != nil {
@@ -232,7 +233,7 @@ func (h Host) startKeeper(ctx context.Context, d call, m mode) error {
 	if err != nil {
 		return err
 	}
-	return answer.Err(errHasKeeper)
+	return answer.Err(errHasHolder)
 }
 
 // memoryFile returns a file that contains a value as JSON. Unlike a pipe, it needs no writer that stays alive.

@@ -39,7 +39,7 @@ func TestDisableLasts(t *testing.T) {
 	alpha.perform(alpha.Disable(t.Context()))
 	w.must(alpha.Install(reexec.Program))
 	w.must(alpha.Activate(t.Context(), reexec.Program))
-	if alpha.Enabled() || alpha.hasKeeper(g.uuid) {
+	if alpha.Enabled() || alpha.hasHolder(g.uuid) {
 		t.Error("an upgrade has enabled the hook")
 	}
 	alpha.enable()

@@ -17,11 +17,11 @@ import (
 	"github.com/o2cb-go/o2cb/internal/lockfile"
 )
 
-// This file takes and releases a guest's flock(2) locks. The keeper holds all of them shared, except for the host
-// file. To "prove" a lock is to take it exclusively for a moment, which shows that it has no other holder. The gate
-// is a lock file on each volume that lets only one keeper at a time change such a lock.
+// This file takes and releases a guest's flock(2) locks. The holder holds all of them shared, except for the host
+// file. To "prove" a lock is to take it exclusively for a moment, which shows that no other process has it. The gate
+// is a lock file on each volume that lets only one holder at a time change such a lock.
 
-// mode says why a keeper takes locks.
+// mode says why a holder takes locks.
 type mode string
 
 const (
@@ -40,7 +40,7 @@ const (
 	backingFile kind = "backing" // a file behind such an image
 )
 
-// lock is a file that a keeper has locked.
+// lock is a file that a holder has locked.
 type lock struct {
 	Path     string
 	Kind     kind
@@ -222,7 +222,7 @@ func (s *lockSet) share(l *lock, m mode) error {
 // between.
 //
 // alone is false if the exclusive lock was refused, and is always true without prove. locked reports whether the
-// keeper now holds the shared lock.
+// holder now holds the shared lock.
 func (l *lock) relock(prove bool) (alone, locked bool, err error) {
 	gate, err := create(l.Volume, "gate")
 	if err != nil {

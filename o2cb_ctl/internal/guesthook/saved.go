@@ -27,19 +27,19 @@ func (h Host) managedSave(name string) string {
 	return h.path("var/lib/libvirt/qemu/save", name+".save")
 }
 
-// onRestore tells the next keeper that its start restores memory onto the present disks. libvirt makes
+// onRestore tells the next holder that its start restores memory onto the present disks. libvirt makes
 // no such call for "virsh create", which ignores a managed save, or when it reverts both memory and
 // disks to a snapshot.
 func (h Host) onRestore(_ context.Context, c call) error {
 	if images, err := h.Locate(slices.Concat(c.Writable, c.Direct)); err != nil || len(images) == 0 {
 		return err
 	}
-	return h.mark(c.UUID, restoreMark)
+	return h.leaveHint(c.UUID, restoreHint)
 }
 
 // refuseStaleMemory fails if libvirt is restoring memory that was saved before the guest's last
 // start. That memory has caches of the disks as they were then, and would corrupt them.
-func (k *keeper) refuseStaleMemory() error {
+func (k *holder) refuseStaleMemory() error {
 	d := k.Set.Domain
 	path, saved := k.restoredFile()
 	if path == "" {
@@ -68,7 +68,7 @@ func (k *keeper) refuseStaleMemory() error {
 
 // restoredFile returns the file from which libvirt is restoring the guest, and when it was written. The path is
 // empty if it finds none. The hook is not told the file's name, but the daemon or its I/O helper has it open.
-func (k *keeper) restoredFile() (path string, saved time.Time) {
+func (k *holder) restoredFile() (path string, saved time.Time) {
 	if len(k.Daemons) == 0 {
 		return "", saved
 	}
@@ -108,7 +108,7 @@ func isMemoryOf(path, uuid string) bool {
 // revertsToSnapshot reports whether libvirt is reading the memory of one of the guest's external snapshots. Without a
 // call of "restore", that is "virsh snapshot-revert": libvirt has killed QEMU, and starts it with the snapshot's images.
 // It returns false if one of these was written later, as by a block commit on a host that does not know the snapshot.
-func (k *keeper) revertsToSnapshot() bool {
+func (k *holder) revertsToSnapshot() bool {
 	path, _ := k.restoredFile()
 	memory, err := os.Stat(path)
 	if err != nil || k.hasImageWrittenAfter(memory.ModTime().Add(snapshotTime)) {
@@ -130,7 +130,7 @@ func (k *keeper) revertsToSnapshot() bool {
 // snapshotTime is how long QEMU may still flush the images after it has saved the memory of a snapshot.
 const snapshotTime = time.Minute
 
-func (k *keeper) hasImageWrittenAfter(t time.Time) bool {
+func (k *holder) hasImageWrittenAfter(t time.Time) bool {
 	return slices.ContainsFunc(k.Set.Domain.Writable, func(image guestlock.Image) bool {
 		info, err := os.Stat(k.host.Path(image))
 		return err == nil && info.Mode().IsRegular() && info.ModTime().After(t)

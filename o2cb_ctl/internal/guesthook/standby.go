@@ -17,22 +17,22 @@ const standbyJob = "o2cb-guest standby"
 
 // The descriptors that a standby inherits.
 const (
-	lifelineFD  = 3 + iota // a pipe that reaches its end when the keeper has died
-	fifoFD                 // the keeper's FIFO
+	lifelineFD  = 3 + iota // a pipe that reaches its end when the holder has died
+	fifoFD                 // the holder's FIFO
 	firstLockFD            // the locked files follow, in the order of lockSet.Locks
 )
 
-// standby is a second process that shares the keeper's open files, and so its locks. If either
+// standby is a second process that shares the holder's open files, and so its locks. If either
 // process is killed, the other still holds the locks and starts a new standby.
 type standby struct {
 	cmd      *exec.Cmd
-	lifeline *os.File      // the write end of the pipe; the keeper never writes to it
+	lifeline *os.File      // the write end of the pipe; the holder never writes to it
 	exited   chan struct{} // closed when the process has exited
 }
 
-// renewStandby replaces the standby with one that has the keeper's present state. After a failure
-// the keeper has no standby, and tries again at its next tick.
-func (k *keeper) renewStandby() {
+// renewStandby replaces the standby with one that has the holder's present state. After a failure
+// the holder has no standby, and tries again at its next tick.
+func (k *holder) renewStandby() {
 	// Stop the old standby first. Two standbys would both take over, and then hold different locks.
 	k.standby.stop()
 	k.standby = nil
@@ -85,8 +85,8 @@ func (s *standby) stop() {
 	}
 }
 
-// runStandby is the main function of a standby. It has the arguments NAME ROOT, and reads the keeper's state from
-// its standard input. It waits until the keeper has died, and then becomes the keeper.
+// runStandby is the main function of a standby. It has the arguments NAME ROOT, and reads the holder's state from
+// its standard input. It waits until the holder has died, and then becomes the holder.
 func runStandby(args []string) error {
 	if len(args) != 2 {
 		return errors.New("only a keeper starts a standby")
@@ -97,7 +97,7 @@ func runStandby(args []string) error {
 		return os.NewFile(uintptr(fd), name)
 	}
 	h := New(args[1])
-	k := &keeper{host: h, Set: lockSet{host: h}, fifo: inherit(fifoFD, "commands")}
+	k := &holder{host: h, Set: lockSet{host: h}, fifo: inherit(fifoFD, "commands")}
 	if err := json.NewDecoder(os.Stdin).Decode(k); err != nil {
 		return err
 	}
@@ -105,7 +105,7 @@ func runStandby(args []string) error {
 		l.file = inherit(firstLockFD+i, l.Path)
 	}
 	lifeline := inherit(lifelineFD, "lifeline")
-	_, _ = io.Copy(io.Discard, lifeline) // returns when the keeper has died
+	_, _ = io.Copy(io.Discard, lifeline) // returns when the holder has died
 	lifeline.Close()
 	k.log("has lost its keeper process. The standby has kept the locks and takes over")
 	k.report = h.readReport(k.Set.Domain.UUID)

@@ -32,8 +32,8 @@ func FuzzWithTicket(f *testing.F) {
 	f.Add([]byte("<domain><name>a</name><devices><disk><source file='/a'/></disk></devices></domain>"))
 	f.Fuzz(func(t *testing.T, text []byte) {
 		d, unreadable := guestlock.ParseDomain(text)
-		if marked, err := withTicket(text, "NEW"); err == nil && unreadable == nil {
-			if again, err := guestlock.ParseDomain(marked); err != nil || !reflect.DeepEqual(again, d) {
+		if ticketed, err := withTicket(text, "NEW"); err == nil && unreadable == nil {
+			if again, err := guestlock.ParseDomain(ticketed); err != nil || !reflect.DeepEqual(again, d) {
 				t.Fatalf("the ticket has changed the guest: %+v, %v", again, err)
 			}
 		}

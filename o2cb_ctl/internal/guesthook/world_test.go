@@ -21,7 +21,7 @@ import (
 )
 
 // world is a directory that its hosts take for an OCFS2 volume. flock works between processes as
-// it does between hosts. The keepers are real, and a shell plays QEMU.
+// it does between hosts. The holders are real, and a shell plays QEMU.
 type world struct {
 	*testing.T
 	volume string
@@ -71,7 +71,7 @@ func (w *world) machine(name string) *machine {
 	w.Cleanup(func() {
 		fifos, _ := filepath.Glob(m.path(stateDir, "*.fifo"))
 		for _, fifo := range fifos {
-			w.must(m.stopKeeper(context.Background(), strings.TrimSuffix(filepath.Base(fifo), ".fifo"), cmdQuit))
+			w.must(m.stopHolder(context.Background(), strings.TrimSuffix(filepath.Base(fifo), ".fifo"), cmdQuit))
 		}
 	})
 	return m

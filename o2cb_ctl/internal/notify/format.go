@@ -157,18 +157,18 @@ func codeBlock(text string, limit int, escapes ...string) string {
 // shorten cuts the ends off the longest paragraphs until the text fits. That keeps the headline, the first events, the
 // worst problems and the sender.
 func shorten(text string, limit int) string {
-	const mark = "\n  ... (shortened)"
+	const cutNote = "\n  ... (shortened)"
 	paragraphs := strings.Split(text, "\n\n")
 	for textLength(text) > limit {
 		longest := slices.MaxFunc(paragraphs, func(a, b string) int { return textLength(a) - textLength(b) })
-		kept := strings.TrimSuffix(longest, mark)
+		kept := strings.TrimSuffix(longest, cutNote)
 		if strings.Count(kept, "\n") > 1 {
 			kept = kept[:strings.LastIndex(kept, "\n")] // whole lines, because half a command could do harm
 		} else {
 			runes := []rune(kept)
 			kept = string(runes[:len(runes)/2])
 		}
-		paragraphs[slices.Index(paragraphs, longest)] = kept + mark
+		paragraphs[slices.Index(paragraphs, longest)] = kept + cutNote
 		text = strings.Join(paragraphs, "\n\n")
 	}
 	return text

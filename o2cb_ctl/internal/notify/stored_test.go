@@ -20,7 +20,7 @@ func TestStoredRecord(t *testing.T) {
 func TestStoredBoot(t *testing.T) {
 	root := t.TempDir()
 	stored.Unpack(t, "a765c17/boot", root)
-	if marked, _ := bootIDs(root); marked != "6f1c1d0e-5b7a-4c59-8a3e-2d9f0b4c7e11" {
-		t.Errorf("the last boot is %q", marked)
+	if id, _ := bootIDs(root); id != "6f1c1d0e-5b7a-4c59-8a3e-2d9f0b4c7e11" {
+		t.Errorf("the last boot is %q", id)
 	}
 }

@@ -360,7 +360,7 @@ func (c *convergence) checkFiles(found *problems) {
 			case c.DryRun: // the caller has not installed its programs
 				c.leaveNotes(n, []machine.Note{note})
 			default:
-				found.add(n.name, note.What, note.Fix)
+				found.add(n.name, note.Found, note.Fix)
 			}
 		}
 	}

@@ -61,24 +61,24 @@ func meet(ctx context.Context, r request, nodes []*node, found *problems) error 
 func compareDisks(ctx context.Context, r request, nodes []*node) (err error) {
 	text := "o2cb " + r.unique()
 	first := nodes[0]
-	mark := machine.Marked{Disk: r.disk, Text: text}
-	if r.onlyEmpty { // an interrupted run leaves the mark on the disk
-		mark.EmptyFor = r.cluster
+	probe := machine.Probe{Disk: r.disk, Text: text}
+	if r.onlyEmpty { // an interrupted run leaves the probe on the disk
+		probe.EmptyFor = r.cluster
 	}
-	before, err := call(ctx, first, machine.StepMark, mark)
+	before, err := call(ctx, first, machine.StepWriteProbe, probe)
 	if err != nil {
 		return err
 	}
 	defer func() {
 		// Restore the original block, even after Ctrl-C.
-		restoreErr := do(context.WithoutCancel(ctx), []*node{first}, machine.StepRestore, machine.Marked{
+		restoreErr := do(context.WithoutCancel(ctx), []*node{first}, machine.StepRestore, machine.Probe{
 			Disk:   r.disk,
 			Before: before,
 		})
 		err = errors.Join(err, restoreErr)
 	}()
 	return each(nodes[1:], func(n *node) error {
-		seen, err := call(ctx, n, machine.StepRead, r.disk)
+		seen, err := call(ctx, n, machine.StepReadProbe, r.disk)
 		if err == nil && seen != text {
 			err = fmt.Errorf("%s on %s is another disk than on %s: it does not show what %s wrote. Nothing was erased. To correct this, %s",
 				r.disk, n.name, first.name, first.name, compare)

@@ -87,7 +87,7 @@ func (s *session) refuse(found problems, err error) error {
 	fmt.Fprintf(s.Std.Err, "Nothing was changed: %s in the way.\n",
 		cli.Plural(len(found), "problem")+map[bool]string{true: " is", false: " are"}[len(found) == 1])
 	for _, p := range found {
-		cli.Printf(s.Std.Err, "  %s: %s\n      %s\n", strings.Join(p.Nodes, ", "), p.What, p.Fix)
+		cli.Printf(s.Std.Err, "  %s: %s\n      %s\n", strings.Join(p.Nodes, ", "), p.Found, p.Fix)
 	}
 	return cli.ExitStatus(1)
 }
@@ -156,7 +156,7 @@ func (s *session) warnOfKernels(nodes ...*node) {
 		}
 	}
 	for _, fault := range faults {
-		s.say("Warning: the kernel of %s has a fault: %s.\n  %s\n", strings.Join(affected[fault], ", "), fault.What, fault.Fix)
+		s.say("Warning: the kernel of %s has a fault: %s.\n  %s\n", strings.Join(affected[fault], ", "), fault.Found, fault.Fix)
 	}
 }
 

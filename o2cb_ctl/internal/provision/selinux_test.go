@@ -34,5 +34,5 @@ func TestNoNodeAboveOldSocket(t *testing.T) {
 	p := newPlay(t, "gamma", "beta", "alpha")
 	p.running("alpha", "beta")
 	p.facts["beta"].OldSocket = true
-	p.check(p.run(), "", "[beta] What:a service that SELinux confines", "reboot it")
+	p.check(p.run(), "", "[beta] Found:a service that SELinux confines", "reboot it")
 }

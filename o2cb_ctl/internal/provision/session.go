@@ -104,7 +104,7 @@ func (s *session) login(ctx context.Context, nodes []*node) (found problems, err
 	for _, n := range nodes {
 		err := s.connect(ctx, n)
 		if refused, is := errors.AsType[*ssh.LoginError](err); is {
-			found.add(n.name, refused.What, refused.Fix)
+			found.add(n.name, refused.Found, refused.Fix)
 		} else if err != nil {
 			return nil, err
 		}

@@ -18,7 +18,7 @@ import (
 
 // LoginError reports that commands cannot run as root on a machine.
 type LoginError struct {
-	Host, What, Fix string // the machine, the problem, and what to do about it
+	Host, Found, Fix string // the machine, the problem, and what to do about it
 	// NeedsAnswer is true if the login may work when ssh or sudo can ask a question.
 	NeedsAnswer bool
 	// NeedsPassword is true if that question is for the password of sudo.
@@ -29,7 +29,7 @@ type LoginError struct {
 	ThroughSudo bool
 }
 
-func (e *LoginError) Error() string { return fmt.Sprintf("%s: %s; %s", e.Host, e.What, e.Fix) }
+func (e *LoginError) Error() string { return fmt.Sprintf("%s: %s; %s", e.Host, e.Found, e.Fix) }
 
 // Login opens the connection to a machine, and finds out how to become root there. ssh and sudo may ask questions
 // at the terminal, so only one Login may run at a time.
@@ -57,7 +57,7 @@ func (s *Shell) Login(ctx context.Context, name string, address netip.Addr) (*Ho
 		refused := strings.Contains(stderr, "Host key verification failed") || strings.Contains(stderr, "Permission denied")
 		failure := &LoginError{
 			Host:        name,
-			What:        "ssh cannot log in: " + lastLine(stderr, err),
+			Found:       "ssh cannot log in: " + lastLine(stderr, err),
 			Fix:         "try: ssh " + manualArgs + " true",
 			NeedsAnswer: refused && !s.std.CanAsk(),
 			ThroughSudo: refused && os.Getenv("SUDO_USER") != "" && os.Getenv("SUDO_USER") != "root",
@@ -140,7 +140,7 @@ func (h *Host) become(ctx context.Context, uid, sudoError string) error {
 		if h.here {
 			fix = "type the command as root"
 		}
-		return &LoginError{Host: h.Name, What: "this user is not root and cannot use sudo: " + lastLine(sudoError, nil), Fix: fix}
+		return &LoginError{Host: h.Name, Found: "this user is not root and cannot use sudo: " + lastLine(sudoError, nil), Fix: fix}
 	}
 	return h.findPassword(ctx)
 }
@@ -156,7 +156,7 @@ func (h *Host) findPassword(ctx context.Context) error {
 	if !h.shell.std.CanAsk() {
 		return &LoginError{
 			Host:          h.Name,
-			What:          "sudo wants a password, and there is no terminal to ask for it",
+			Found:         "sudo wants a password, and there is no terminal to ask for it",
 			Fix:           "type the command at a terminal, or log in as root",
 			NeedsAnswer:   true,
 			NeedsPassword: true,
@@ -173,7 +173,7 @@ func (h *Host) findPassword(ctx context.Context) error {
 		}
 		return &LoginError{
 			Host:          h.Name,
-			What:          "sudo refuses: " + lastLine(err.Error(), nil),
+			Found:         "sudo refuses: " + lastLine(err.Error(), nil),
 			Fix:           fix,
 			WrongPassword: !refusesUser(err.Error()),
 		}

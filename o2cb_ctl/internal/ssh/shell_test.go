@@ -105,7 +105,7 @@ func TestNoSudo(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err := s.Login(t.Context(), "beta", netip.Addr{})
-	if refused, is := errors.AsType[*LoginError](err); !is || !strings.Contains(refused.What, "not in the sudoers file") || refused.Fix == "" {
+	if refused, is := errors.AsType[*LoginError](err); !is || !strings.Contains(refused.Found, "not in the sudoers file") || refused.Fix == "" {
 		t.Errorf("%v", err)
 	}
 }

@@ -168,7 +168,7 @@ type login struct {
 func (c *call) remote(ctx context.Context, n cluster.Node, in []byte, command string) ([]byte, error) {
 	to := c.logins[n.Number]
 	if refused, is := errors.AsType[*ssh.LoginError](to.err); is {
-		return nil, fmt.Errorf("%s; %s", refused.What, refused.Fix)
+		return nil, fmt.Errorf("%s; %s", refused.Found, refused.Fix)
 	}
 	if to.err != nil {
 		return nil, to.err

@@ -25,7 +25,7 @@ func (b *builder) apply(ctx context.Context, t *target, config build.Config, agr
 		return nil
 	case t.own && b.noSudo != nil:
 		if b.missesReload(config, agreed) {
-			err = fmt.Errorf("it was not reloaded, because %s; %s", b.noSudo.What, b.noSudo.Fix)
+			err = fmt.Errorf("it was not reloaded, because %s; %s", b.noSudo.Found, b.noSudo.Fix)
 		}
 	case t.own && b.sudo != nil:
 		_, err = b.remote(ctx, t.Node, nil, Clbuild+" --only-reload")

@@ -65,10 +65,10 @@ func (b *builder) inspectTarget(ctx context.Context, t *target, config build.Con
 	// Only root can check this node. Other users get a warning instead.
 	switch {
 	case t.own && b.noSudo != nil:
-		t.check.Notes = []machine.Note{{What: "only root can check and reload this node, but " + b.noSudo.What, Fix: b.noSudo.Fix}}
+		t.check.Notes = []machine.Note{{Found: "only root can check and reload this node, but " + b.noSudo.Found, Fix: b.noSudo.Fix}}
 	default:
 		if t.check, err = b.check(ctx, t, config); err != nil {
-			t.check.Notes = []machine.Note{{What: "the check has failed: " + err.Error(), Error: true}}
+			t.check.Notes = []machine.Note{{Found: "the check has failed: " + err.Error(), Error: true}}
 		}
 	}
 	return nil

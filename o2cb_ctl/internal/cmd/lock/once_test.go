@@ -70,7 +70,7 @@ func (n onceNode) ask(now time.Time, started error) error {
 	defer d.Close()
 	r := onceRequest(now, day, "backup")
 	r.Copies = n.copies
-	claim, files, err := r.claimPeriod(n.t.Context(), d, "cron", "job")
+	permit, files, err := r.acquirePermit(n.t.Context(), d, "cron", "job")
 	if err != nil {
 		return err
 	}
@@ -79,9 +79,9 @@ func (n onceNode) ask(now time.Time, started error) error {
 		if err := errors.Join(err, f.Close()); err != nil {
 			n.t.Fatal(err)
 		}
-		claim.descriptors = append(claim.descriptors, fd)
+		permit.descriptors = append(permit.descriptors, fd)
 	}
-	return claim.use(func() error { return started })
+	return permit.use(func() error { return started })
 }
 
 func (n onceNode) want(what string, got, want error) {

@@ -37,10 +37,10 @@ type Volume struct {
 	Beating  []int // the numbers of the nodes that use it now
 }
 
-// signature is a mark of a file system, a RAID or a partition table, as wipefs(8) lists it.
+// signature identifies a file system, a RAID or a partition table, as wipefs(8) lists it.
 type signature struct{ Type, UUID, Label, Usage string }
 
-// signatures lists all marks on a disk. blkid(8) prints nothing if there are several.
+// signatures lists all signatures on a disk. blkid(8) prints nothing if there are several.
 func (m *Machine) signatures(ctx context.Context, disk string) ([]signature, error) {
 	out, err := m.output(ctx, "wipefs", "--json", "--output", "TYPE,UUID,LABEL,USAGE", m.path(disk))
 	if err != nil || strings.TrimSpace(out) == "" { // older versions print nothing for an empty disk
@@ -103,10 +103,10 @@ func (m *Machine) readContent(ctx context.Context, d *Disk, disk string) (err er
 	return nil
 }
 
-// isBlank reports whether a disk has only zeros before markOffset. It does not read the block of the mark (mark.go),
-// because an interrupted call may have left a mark there.
+// isBlank reports whether a disk has only zeros before probeOffset. It does not read the block of the probe (probe.go),
+// because an interrupted call may have left a probe there.
 func isBlank(device *volume.Device) bool {
-	start := make([]byte, markOffset)
+	start := make([]byte, probeOffset)
 	_, err := device.ReadAt(start, 0)
 	return err == nil && bytes.Count(start, []byte{0}) == len(start)
 }

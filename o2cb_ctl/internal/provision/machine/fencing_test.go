@@ -76,7 +76,7 @@ func TestLookAtNewDisk(t *testing.T) {
 	f.link("/sys/block/sdb/device", "/sys/devices/tcm_loop_0/7:0:1:0")
 	facts, err := f.Look(t.Context(), Question{Disk: sdb})
 	f.must(err)
-	if found := facts.Watchdog.Obstacles(Fencing{Storage: true}, nil); len(found) != 1 || !strings.Contains(found[0].What, "this node serves /dev/sdb") {
+	if found := facts.Watchdog.Obstacles(Fencing{Storage: true}, nil); len(found) != 1 || !strings.Contains(found[0].Found, "this node serves /dev/sdb") {
 		t.Errorf("the obstacles are %v", found)
 	}
 	if len(facts.Disk.Independent) > 0 {

@@ -12,12 +12,12 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/build"
 )
 
-// TestFormatOnlyEmpty: data without a signature counts too. The mark of an interrupted call does not.
+// TestFormatOnlyEmpty: data without a signature counts too. The probe of an interrupted call does not.
 func TestFormatOnlyEmpty(t *testing.T) {
-	for offset, refused := range map[int]bool{0: true, markOffset - 1: true, markOffset: false} {
+	for offset, refused := range map[int]bool{0: true, probeOffset - 1: true, probeOffset: false} {
 		f := newFixture(t)
 		f.disk(sdb, "pcmk-1024")
-		content := make([]byte, 2*markOffset)
+		content := make([]byte, 2*probeOffset)
 		content[offset] = 1
 		if err := os.WriteFile(f.path(sdb), content, 0o600); err != nil {
 			t.Fatal(err)
@@ -27,7 +27,7 @@ func TestFormatOnlyEmpty(t *testing.T) {
 			f.image(sdb, ourImage)
 			return "", nil
 		}
-		if _, err := f.Mark(t.Context(), Marked{Disk: sdb, Text: "hello", EmptyFor: "web"}); (err != nil) != refused {
+		if _, err := f.WriteProbe(t.Context(), Probe{Disk: sdb, Text: "hello", EmptyFor: "web"}); (err != nil) != refused {
 			t.Errorf("data at %d: mark: %v", offset, err)
 		}
 		_, err := f.Format(t.Context(), Formatting{Disk: sdb, Label: "data", Cluster: "web", Slots: 4, OnlyEmpty: true})
@@ -73,7 +73,7 @@ func TestCheckPackages(t *testing.T) {
 		t.Fatalf("%+v, %v", check, err)
 	}
 	for _, note := range check.Notes {
-		if note.Error != strings.Contains(note.What, "home.conf") {
+		if note.Error != strings.Contains(note.Found, "home.conf") {
 			t.Errorf("%+v", note)
 		}
 	}

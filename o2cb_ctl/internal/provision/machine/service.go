@@ -59,7 +59,7 @@ type ServiceFacts struct {
 // obstacles.
 func (m *Machine) LookAtService(ctx context.Context, s Service) (f ServiceFacts, err error) {
 	for _, note := range m.untrusted(ctx) {
-		f.Obstacles = append(f.Obstacles, clinit.Obstacle{What: note.What, Fix: note.Fix})
+		f.Obstacles = append(f.Obstacles, clinit.Obstacle{What: note.Found, Fix: note.Fix})
 	}
 	f.NoCgroups, f.SELinux = m.checkCgroups(), m.checkSELinux(ctx)
 	if c, err := m.manager().Registered(); err == nil && c != nil {

@@ -89,7 +89,7 @@ func lacksSoftdog(root string) bool {
 // each node of the cluster.
 func (w *Watchdog) Obstacles(f Fencing, nodes map[string][]netip.Addr) (all []Note) {
 	add := func(what, fix string) {
-		all = append(all, Note{What: "watchdog fencing is not possible: " + what, Fix: fix})
+		all = append(all, Note{Found: "watchdog fencing is not possible: " + what, Fix: fix})
 	}
 	const moveDisk = "serve the disk from a machine outside the cluster, or leave out --watchdog-fencing"
 	names := slices.Sorted(maps.Keys(nodes))
