@@ -40,7 +40,7 @@ func TestHasOwnHeartbeat(t *testing.T) {
 // The device is missing, so any attempt to start a heartbeat would fail.
 func TestSingleNodeVolumeNeedsNoHeartbeat(t *testing.T) {
 	device := filepath.Join(t.TempDir(), "missing")
-	release, err := admit(t.Context(), device, &volume.Volume{Device: device, LocalMount: true}, io.Discard)
+	release, err := thisMachine().admit(t.Context(), device, &volume.Volume{Device: device, LocalMount: true}, io.Discard)
 	fixture.Must(t, err)
 	fixture.Must(t, release())
 }
