@@ -41,6 +41,8 @@ type regionUse struct {
 	Used []string // names of regions
 	Lost bool     // all regions stopped while this node was in the lock domain
 
+	unsaved bool // the last write of the record has failed
+
 	shared []string // the running regions in which this daemon has seen another node
 
 	warn func(message string) // gets the warnings of leaving idle lock domains, as the stop of the last region does
@@ -143,12 +145,26 @@ func (u *regionUse) use(ctx context.Context, c *cluster.Cluster, except []string
 	return errors.Join(errs, u.save(used, u.Lost))
 }
 
-// save sets Used and Lost, and writes the record if they have changed.
+// save sets Used and Lost, and writes the record if they have changed, or if the last write has failed.
 func (u *regionUse) save(used []string, lost bool) error {
-	if u.path == "" || slices.Equal(used, u.Used) && lost == u.Lost {
+	if u.path == "" {
+		return nil
+	}
+	if slices.Equal(used, u.Used) && lost == u.Lost {
+		// With the old record, the next daemon could drop the reference of another user, or stay in a lock domain that
+		// has lost its heartbeat. Only the first failure is returned, so that a full /run does not prevent each join.
+		if u.unsaved {
+			u.unsaved = u.write() != nil
+		}
 		return nil
 	}
 	u.Used, u.Lost = used, lost
+	err := u.write()
+	u.unsaved = err != nil
+	return err
+}
+
+func (u *regionUse) write() error {
 	text, err := json.Marshal(u)
 	if err != nil {
 		return err

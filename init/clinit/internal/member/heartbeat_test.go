@@ -7,6 +7,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"hash/crc32"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -177,5 +178,26 @@ func TestUnusedRegionIsNotReleased(t *testing.T) {
 	use := &regionUse{Used: []string{"a"}}
 	if err := use.releaseOne(t.Context(), rand.Text()); err != nil || len(use.Used) != 1 {
 		t.Errorf("got %v, and the regions %q", err, use.Used)
+	}
+}
+
+// The next daemon must learn that the heartbeat was lost, even if the record could not be written at that moment.
+func TestFailedSaveIsRetried(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "regions")
+	if err := os.MkdirAll(filepath.Join(path, "obstacle"), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	use := loadRegionUse(path)
+	if use.save(nil, true) == nil {
+		t.Fatal("the record was written over a folder")
+	}
+	if err := use.use(t.Context(), &cluster.Cluster{}, nil); err != nil {
+		t.Errorf("the failure was returned again: %v", err)
+	}
+	if err := errors.Join(os.RemoveAll(path), use.use(t.Context(), &cluster.Cluster{}, nil)); err != nil {
+		t.Fatal(err)
+	}
+	if !loadRegionUse(path).Lost {
+		t.Error("the next poll has not written the record")
 	}
 }
