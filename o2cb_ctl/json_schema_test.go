@@ -249,7 +249,8 @@ func saysFix(of reflect.Type) bool {
 
 // reference returns a reference to the definition of a struct, which it makes when it is the first.
 func (g *generator) reference(of reflect.Type) map[string]any {
-	name := of.String()
+	// Package clnbd has aliases of these types, and the published schemas use those names.
+	name := strings.Replace(of.String(), "supervision.", "clnbd.", 1)
 	if g.definitions[name] == nil {
 		g.definitions[name] = true // a type may hold itself
 		properties, required := map[string]any{}, []string{}

@@ -33,7 +33,7 @@ func TestRemovedClient(t *testing.T) {
 				t.Fatal("the first list is not in force")
 			}
 			got := h.apply("--allow 127.0.0.2,127.0.0.4/30" + c.after)
-			if got.State != running || got.PID != pid || got.Exposed != "" || (got.Outdated != "") != (c.before != c.after) {
+			if got.State != supervision.Running || got.PID != pid || got.Exposed != "" || (got.Outdated != "") != (c.before != c.after) {
 				t.Errorf("%+v", got)
 			}
 			if !works(kept) || works(removed) || h.attach("127.0.0.3") != nil || !works(h.attach("127.0.0.4")) {
@@ -121,7 +121,7 @@ func TestStandby(t *testing.T) {
 	if _, err := s.Stop(supervision.Selection{}); err != nil {
 		t.Errorf("stop: %v", err)
 	}
-	if r := s.Report(); len(r) != 1 || r[0].State != standby || r[0].Group != "disk" || r[0].Why != "" {
+	if r := s.Report(); len(r) != 1 || r[0].State != supervision.Standby || r[0].Group != "disk" || r[0].Why != "" {
 		t.Errorf("%+v", r)
 	}
 	for _, do := range []func() error{
@@ -157,7 +157,7 @@ func TestGroupAdded(t *testing.T) {
 			}
 			end()
 		}
-		if h.maintain(); h.status().State != standby || works(disk) || h.attach("127.0.0.2") != nil {
+		if h.maintain(); h.status().State != supervision.Standby || works(disk) || h.attach("127.0.0.2") != nil {
 			t.Errorf("%s: %+v", by, h.status())
 		}
 	}
@@ -182,7 +182,7 @@ func TestStandbyAfterFailure(t *testing.T) {
 	if h.try("--allow 127.0.0.2 --tls /dev/null/k") == nil {
 		t.Fatal("the server starts without its key")
 	}
-	if got := h.apply("--allow 127.0.0.2 --group disk"); got.State != standby || got.Why != "" {
+	if got := h.apply("--allow 127.0.0.2 --group disk"); got.State != supervision.Standby || got.Why != "" {
 		t.Errorf("%+v", got)
 	}
 }

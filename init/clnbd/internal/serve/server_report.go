@@ -13,20 +13,27 @@ import (
 // This file describes a server for clnbd status. server.go explains the names line and served.
 
 // report returns the state of the server. It asks the process, so it can take seconds.
-func (s *server) report() Report {
-	r := Report{ID: s.line.ID, Port: s.line.Port, Resource: s.line.Resource, Group: s.line.Group, State: running, PID: s.files.pid()}
+func (s *server) report() supervision.Server {
+	r := supervision.Server{
+		ID:       s.line.ID,
+		Port:     s.line.Port,
+		Resource: s.line.Resource,
+		Group:    s.line.Group,
+		State:    supervision.Running,
+		PID:      s.files.pid(),
+	}
 	if s.enforceErr != nil {
 		r.Exposed = s.enforceErr.Error()
 	}
 	// No process listens. That is a failure, unless the server's group may run it on another node.
 	if r.PID == 0 {
-		r.State = failed
+		r.State = supervision.Failed
 		r.Why = s.failure
 		if r.Group != "" {
-			r.State = standby
+			r.State = supervision.Standby
 		}
 		// If the key file cannot be loaded, Why of a failed server already says so.
-		if expiry := keyfile.ReadOriginalExpiry(&s.keyGuard, s.line.TLS); r.State == standby || !expiry.Time.IsZero() {
+		if expiry := keyfile.ReadOriginalExpiry(&s.keyGuard, s.line.TLS); r.State == supervision.Standby || !expiry.Time.IsZero() {
 			r.KeyExpiry, r.KeyValidUntil = expiry.Warning, expiry.Time
 			r.Warning = supervision.JoinLines(r.Warning, r.KeyExpiry)
 		}
@@ -39,7 +46,7 @@ func (s *server) report() Report {
 	if s.files.pid() != 0 {
 		a, err := s.files.ask(serverRequest{Do: "status", Timeout: s.config.Timing.Retry}, s.config.Timing.Response)
 		if err != nil {
-			r.State = stalled
+			r.State = supervision.Stalled
 			r.Why = fmt.Sprintf("%v; check whether it is stopped, or whether %s hangs", err, served.Resource)
 		} else {
 			served = a.Line

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // Package supervision defines what the supervisor passes to its managers of disks and servers: its
-// configuration, its time limits, and the selection of a request.
+// configuration, its time limits, and the selection of a request. It also defines their reports.
 package supervision
 
 import (
