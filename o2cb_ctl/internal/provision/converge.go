@@ -146,7 +146,7 @@ func (c *convergence) converge(ctx context.Context) error {
 		return c.refuseWithAbsent(slices.Concat(p.steps(c.r, c.nodes), steps))
 	}
 	if len(p.steps(c.r, c.nodes)) > 0 {
-		var found problems
+		var found Problems
 		if err := meet(ctx, c.r, c.nodes, &found); err != nil || len(found) > 0 {
 			return c.refuse(found, err)
 		}
@@ -167,7 +167,7 @@ func (c *convergence) refuseWithAbsent(steps []Step) error {
 		return nil
 	}
 	c.outcome.Steps = steps
-	return c.refuse(problems{{namesOf(c.r.absent), "takes no part, and the cluster needs a change",
+	return c.refuse(Problems{{namesOf(c.r.absent), "takes no part, and the cluster needs a change",
 		"run again with all nodes, when they are reachable"}}, nil)
 }
 
@@ -194,7 +194,7 @@ func (c *convergence) examine(ctx context.Context) (m *members, added []*node, e
 	if err != nil {
 		return nil, nil, err
 	}
-	var found problems
+	var found Problems
 	m, added = c.divide(&found)
 	if len(found) == 0 {
 		c.r.growing = len(added) > 0
@@ -263,7 +263,7 @@ func (c *convergence) reference() (best *node) {
 //
 // It also reorders c.nodes, and adds to found where the desired nodes contradict the existing cluster. For a new
 // cluster, m.own is nil. added is nil while a member is offline.
-func (c *convergence) divide(found *problems) (m *members, added []*node) {
+func (c *convergence) divide(found *Problems) (m *members, added []*node) {
 	m = &members{own: c.reference()}
 	if m.own == nil {
 		return m, nil
@@ -297,7 +297,7 @@ func (c *convergence) divide(found *problems) (m *members, added []*node) {
 	slices.SortFunc(m.all, byNumber)
 	c.nodes = slices.Concat(m.all, offline, added) // the first node's files and settings are the model for the others
 	if slices.Contains(added, m.own) {
-		found.add(m.own.name, "its /etc/ocfs2/cluster.conf has other nodes: "+names(existing.Nodes),
+		found.Add(m.own.name, "its /etc/ocfs2/cluster.conf has other nodes: "+names(existing.Nodes),
 			"correct the file, or remove it if nothing uses it")
 	}
 	if len(offline) == 0 {
@@ -305,7 +305,7 @@ func (c *convergence) divide(found *problems) (m *members, added []*node) {
 	}
 	if unlisted {
 		for _, n := range offline {
-			found.add(n.name, "is offline, and a node can be added only while all members run",
+			found.Add(n.name, "is offline, and a node can be added only while all members run",
 				"type there: o2cb_ctl service start")
 		}
 	}
@@ -315,7 +315,7 @@ func (c *convergence) divide(found *problems) (m *members, added []*node) {
 // matchMembers gives each desired node the number and the address that it has in the existing cluster. A node that is
 // not in that cluster gets the number -1. all has c.nodes, followed by the absent nodes. A member that is not among
 // them, or has another address, is a problem.
-func (c *convergence) matchMembers(existing *cluster.Cluster, all []*node, found *problems) {
+func (c *convergence) matchMembers(existing *cluster.Cluster, all []*node, found *Problems) {
 	for _, n := range all {
 		n.number = -1 // not in the existing cluster, unless the loop below finds it there
 	}
@@ -332,13 +332,13 @@ func (c *convergence) matchMembers(existing *cluster.Cluster, all []*node, found
 			all[i].name, all[i].address = member.Name, member.Address
 		}
 		if i < 0 {
-			found.add(member.Name, "is in the cluster "+c.r.cluster+", but not in the list of nodes",
+			found.Add(member.Name, "is in the cluster "+c.r.cluster+", but not in the list of nodes",
 				"add it to the list; or, to remove it, type on another node: o2cb_ctl node remove "+member.Name)
 			continue
 		}
 		n := all[i]
 		if n.address.IsValid() && n.address != member.Address {
-			found.add(n.name, fmt.Sprintf("has the address %s in the cluster, not %s", member.Address, n.address),
+			found.Add(n.name, fmt.Sprintf("has the address %s in the cluster, not %s", member.Address, n.address),
 				"use that address, or remove the node and add it again")
 		}
 		n.number, n.address = member.Number, member.Address
@@ -346,10 +346,10 @@ func (c *convergence) matchMembers(existing *cluster.Cluster, all []*node, found
 }
 
 // checkFiles adds a problem for each error in the desired table or fence files.
-func (c *convergence) checkFiles(found *problems) {
+func (c *convergence) checkFiles(found *Problems) {
 	for _, n := range c.nodes {
 		if text := n.files.PowerError; text != "" {
-			found.add(n.name, text, "correct the fence device; see: man o2cb-fence")
+			found.Add(n.name, text, "correct the fence device; see: man o2cb-fence")
 		}
 		for _, note := range n.files.Notes {
 			switch {
@@ -360,7 +360,7 @@ func (c *convergence) checkFiles(found *problems) {
 			case c.DryRun: // the caller has not installed its programs
 				c.leaveNotes(n, []machine.Note{note})
 			default:
-				found.add(n.name, note.Found, note.Fix)
+				found.Add(n.name, note.Found, note.Fix)
 			}
 		}
 	}

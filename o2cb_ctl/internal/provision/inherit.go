@@ -17,7 +17,7 @@ import (
 
 // lookAtMounts stores in n.mounts the lines of fstab that the new machine gets. If the machine cannot mount a volume,
 // that is a problem for a line that is mounted at boot. Any other line is skipped, with a task.
-func (s *session) lookAtMounts(ctx context.Context, m *members, n *newcomer, found *problems) error {
+func (s *session) lookAtMounts(ctx context.Context, m *members, n *newcomer, found *Problems) error {
 	shared, err := call(ctx, m.own, machine.StepDescribe, s.r.cluster)
 	if err != nil {
 		return err
@@ -47,7 +47,7 @@ func (s *session) lookAtMounts(ctx context.Context, m *members, n *newcomer, fou
 			if !mount.Line.Automatic(true) { // the machine works without it
 				skip(mount.Line.Target, what)
 			} else if !disk.reported {
-				found.add(at.name, what, fix)
+				found.Add(at.name, what, fix)
 				disk.reported = true
 				disks[mount.UUID] = disk
 			}
@@ -110,18 +110,18 @@ func (s *session) checkShared(m *members, n *newcomer, mount machine.SharedMount
 
 // chooseMount returns how the new machine mounts a member's line of fstab. If the machine has a line for that mount
 // point already, it keeps its own options. Conflicts are added to found.
-func (s *session) chooseMount(m *members, n *newcomer, mount machine.SharedMount, disk string, found *problems) machine.Mounting {
+func (s *session) chooseMount(m *members, n *newcomer, mount machine.SharedMount, disk string, found *Problems) machine.Mounting {
 	line := mount.Line
 	n.checkMountPoint(request{cluster: s.r.cluster, disk: disk, mount: line.Target, bind: line.IsBind()}, "", found)
 	switch there := n.facts.Mount.Line; {
 	case there == nil && line.NamesDevice() && disk != mount.Disk:
-		found.add(n.name, fmt.Sprintf("the options of %s name a device (%s), and the disk is %s there, not %s",
+		found.Add(n.name, fmt.Sprintf("the options of %s name a device (%s), and the disk is %s there, not %s",
 			line.Target, line.Options, disk, mount.Disk),
 			"add the line to its /etc/fstab yourself, with the names that it uses")
 	case there == nil:
 		// The machine has no line yet, so it gets the member's line.
 	case there.IsBind() && line.IsBind() && strings.TrimRight(there.Source, "/") != line.Source:
-		found.add(n.name, fmt.Sprintf("/etc/fstab mounts %s on %s, and on %s it mounts %s",
+		found.Add(n.name, fmt.Sprintf("/etc/fstab mounts %s on %s, and on %s it mounts %s",
 			there.Source, line.Target, m.own.name, line.Source), "remove that line")
 	case there.Options != line.Options:
 		s.leave(n.node, fmt.Sprintf("Its /etc/fstab keeps the options %s for %s. Compare them with the options on %s: %s",

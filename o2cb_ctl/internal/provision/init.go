@@ -135,7 +135,7 @@ func (s *session) perform(ctx context.Context, p plan, nodes []*node) error {
 
 // look logs in on the nodes, collects their facts, and returns the problems that prevent init. It tests the network
 // between the nodes only if there is no other problem.
-func (s *session) look(ctx context.Context, nodes []*node) (problems, error) {
+func (s *session) look(ctx context.Context, nodes []*node) (Problems, error) {
 	found, err := s.login(ctx, nodes)
 	if err != nil || len(found) > 0 {
 		return found, err

@@ -18,7 +18,7 @@ import (
 
 // meet makes the nodes that are in no cluster connect to each other on the cluster's port, and adds a problem for
 // each one that does not answer. Nodes that are online take no part, because their kernel has that port.
-func meet(ctx context.Context, r request, nodes []*node, found *problems) error {
+func meet(ctx context.Context, r request, nodes []*node, found *Problems) error {
 	var offline []*node
 	for _, n := range nodes {
 		if len(n.facts.Online) == 0 {
@@ -47,7 +47,7 @@ func meet(ctx context.Context, r request, nodes []*node, found *problems) error 
 	for i, n := range offline {
 		for _, other := range offline {
 			if failed[i][other.name] != "" {
-				found.add(other.name, fmt.Sprintf("does not answer %s on %s:%s", n.name, other.address, machine.Port),
+				found.Add(other.name, fmt.Sprintf("does not answer %s on %s:%s", n.name, other.address, machine.Port),
 					"open TCP port 7777 in its firewall for the other nodes")
 			}
 		}

@@ -65,7 +65,7 @@ func (s *session) change(ctx context.Context, steps []Step, erases bool, done st
 
 // refuse prints the problems, and returns an error that ends the operation. It returns err unchanged if that is set,
 // or if there are no problems.
-func (s *session) refuse(found problems, err error) error {
+func (s *session) refuse(found Problems, err error) error {
 	if err != nil || len(found) == 0 {
 		return err
 	}
@@ -92,10 +92,13 @@ func (s *session) refuse(found problems, err error) error {
 	return cli.ExitStatus(1)
 }
 
+// ErrHasAdvice is matched by an error of a step that says itself how to go on.
+var ErrHasAdvice = errors.New("the error has its own advice")
+
 // withRetryAdvice adds to the error of a step that the same command completes the work.
 func withRetryAdvice(err error) error {
-	if errors.Is(err, ErrGroupFailed) {
-		return err // it has its own advice
+	if errors.Is(err, ErrHasAdvice) {
+		return err
 	}
 	return fmt.Errorf("%w; to complete the work, correct this and type the same command again", err)
 }

@@ -4,7 +4,6 @@ package provision
 
 import (
 	"cmp"
-	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -50,7 +49,7 @@ type node struct {
 	address netip.Addr // as the command line has it, or as the others know it
 	number  int
 	// ask runs a step on the node. It is nil until session.connect has been called.
-	ask   func(ctx context.Context, step string, question []byte) (reply []byte, err error) // both texts are JSON
+	ask   Ask
 	facts machine.Facts
 	relay *relay             // nil over ssh
 	files machine.Comparison // only in [Converge]

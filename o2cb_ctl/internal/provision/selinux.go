@@ -37,17 +37,17 @@ func missingLabels(nodes []*node, path string) (missing []labeling) {
 // checkOldSockets adds a problem for each member that the new node would connect to, and whose listening socket is
 // old in the sense of [lsm.OldListener]. A service that runs on that member could then crash it. A node connects to
 // the nodes with lower numbers.
-func checkOldSockets(members []*node, added *node, found *problems) {
+func checkOldSockets(members []*node, added *node, found *Problems) {
 	for _, n := range members {
 		if n.facts.OldSocket && n.number < added.number {
-			found.add(n.name, lsm.OldListener.Problem(), lsm.OldListener.Fix())
+			found.Add(n.name, lsm.OldListener.Problem(), lsm.OldListener.Fix())
 		}
 	}
 }
 
 func addLabelSteps(steps []Step, labelings []labeling) []Step {
 	for _, l := range labelings {
-		steps = addStep(steps, l.node, "give the folder "+l.Path+" an SELinux label")
+		steps = AddStep(steps, l.node.name, "give the folder "+l.Path+" an SELinux label")
 	}
 	return steps
 }

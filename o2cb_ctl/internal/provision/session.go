@@ -10,10 +10,10 @@
 // [AddNode] and [RemoveNode] (member.go) work the same way. A new node inherits its configuration
 // from a member (inherit.go, clinit.go).
 //
-// [AddService] and [RemoveService] (service*.go) do so for a group of clinit. Package service edits the table.
-//
 // [Converge] (converge.go, desired.go) combines Init and AddNode for a tool such as Ansible. That tool
 // carries the answers between the nodes, in place of ssh (relay.go).
+//
+// All of these reach the nodes and report to the user in one way. [Session] (shared.go) lends that to package groupedit.
 //
 // The package uses these words:
 //   - A member is a node that is in the cluster already.
@@ -61,7 +61,7 @@ type session struct {
 	shell     *ssh.Shell                         // nil for [Converge]
 	connect   func(context.Context, *node) error // logs in on a node, and sets node.ask
 	remaining []Task                             // the tasks to print at the end
-	result    string                             // the last line of the output, if the plan cannot know it
+	result    string                             // the last line of the output; only [Session.Change] sets it
 
 	// Only [Converge] sets these.
 	outcome  *Outcome // collects the reports, which are then not printed
@@ -100,11 +100,11 @@ func (s *session) withShell(do func() error) error {
 // login connects to the nodes one after the other, because ssh and sudo may prompt the user. It returns a problem for
 // each node that refuses the login. If there is none, it waits until the nodes have finished any step that an
 // interrupted command has left running.
-func (s *session) login(ctx context.Context, nodes []*node) (found problems, err error) {
+func (s *session) login(ctx context.Context, nodes []*node) (found Problems, err error) {
 	for _, n := range nodes {
 		err := s.connect(ctx, n)
 		if refused, is := errors.AsType[*ssh.LoginError](err); is {
-			found.add(n.name, refused.Found, refused.Fix)
+			found.Add(n.name, refused.Found, refused.Fix)
 		} else if err != nil {
 			return nil, err
 		}

@@ -15,7 +15,7 @@ func TestLineThatNoBootMounts(t *testing.T) {
 		n := &node{name: "alpha"}
 		n.facts.Mount = machine.MountPoint{Line: &line, NoSystemd: noSystemd}
 		n.facts.Disk.Listed = []machine.Line{line}
-		var found problems
+		var found Problems
 		n.checkFstab(request{disk: "/dev/sdb1", mount: "/srv/data"}, &found)
 		if len(found) == 0 {
 			t.Errorf("init accepts %s", line)

@@ -20,8 +20,9 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/groupedit"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/groupedit/service"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/machine"
-	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/service"
 )
 
 const (
@@ -118,11 +119,11 @@ func (c *call) editTable(ctx context.Context, verb string) error {
 	case verb == wordRemove && len(c.edit.service) > 0:
 		return cli.BadUsage(errors.New("remove takes the whole group: omit --" + c.edit.service[0].Name))
 	case verb == wordRemove:
-		err = provision.RemoveService(ctx, c.edit.Options, manager, name)
+		err = groupedit.Remove(ctx, c.edit.Options, manager, name)
 	case isReservedName(name):
 		return cli.BadUsage(errors.New(name + " is a verb of clinit: give the service another name"))
 	default:
-		err = provision.AddService(ctx, c.edit.Options, manager, service.Spec{Name: name, Options: c.edit.service})
+		err = groupedit.Add(ctx, c.edit.Options, manager, service.Spec{Name: name, Options: c.edit.service})
 	}
 	if err != nil && ctx.Err() != nil {
 		return fmt.Errorf("%s was interrupted (%w); to complete it, type the same command again", verb, ctx.Err())

@@ -1,35 +1,51 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package provision
+package groupedit
 
 import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io/fs"
 	"maps"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/o2cb-go/o2cb/init/clinit"
 	"github.com/o2cb-go/o2cb/init/clinit/build"
 	"github.com/o2cb-go/o2cb/internal/fixture"
+	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/conf"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/groupedit/service"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/machine"
-	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/service"
 )
 
 // site is a cluster of alpha and beta, for commands on alpha about the group web. The steps that read, check and write
-// tables are the real ones, on files below dir, unless the script has an answer. The script answers all other steps.
+// tables are the real ones, on files below dir, unless answers has the step. All other steps succeed.
 type site struct {
-	*script
+	provision.Options
+	t       *testing.T
+	out     strings.Builder
 	dir     string
-	cluster *members
+	nodes   []string
+	login   func(ctx context.Context, node string) (provision.Ask, error)
+	facts   map[string]*machine.Facts
 	daemons map[string]*clinit.Report // the status of clinit on each node; nil if it does not run
 	started clinit.GroupReport        // what the daemons report after set-level
+
+	lock      sync.Mutex
+	steps     []string          // those of the last command that can change a node, as "edit-table alpha"
+	questions map[string]string // the last one of each step and node
+	// answers are by "step node", or by "step" for all nodes. An error makes the step fail.
+	answers map[string]any
 }
 
 const (
@@ -39,20 +55,38 @@ const (
 )
 
 // readOnlySteps change nothing on a node.
-var readOnlySteps = []string{"look-daemon", "look-service", "check-table", "await-health", "look-storage", "try-addresses"}
+var readOnlySteps = []string{"settle", "look", "look-clinit", "look-daemon", "look-service", "check-table", "await-health", "look-storage", "try-addresses"}
+
+const (
+	clusterFile = build.ClusterFile
+	success     = "error: <nil>"
+)
 
 func newSite(t *testing.T) *site {
-	s := &site{script: newScript(t), dir: fixture.TrustedDir(t), daemons: map[string]*clinit.Report{}, started: runningGroup()}
-	s.cluster = s.running("alpha", "beta")
-	s.write(clusterFile, string(s.cluster.file.Bytes()))
-	for _, n := range s.cluster.all {
-		s.facts[n.name].Services, s.daemons[n.name] = true, &clinit.Report{Syntax: 1}
+	s := &site{
+		t:         t,
+		dir:       fixture.TrustedDir(t),
+		nodes:     []string{"alpha", "beta"},
+		facts:     map[string]*machine.Facts{},
+		daemons:   map[string]*clinit.Report{},
+		started:   runningGroup(),
+		questions: map[string]string{},
+		answers:   map[string]any{},
 	}
-	s.connect = func(_ context.Context, n *node) error {
-		n.ask = func(ctx context.Context, step string, question []byte) ([]byte, error) {
-			return s.ask(ctx, n.name, step, question)
-		}
-		return nil
+	s.Std = cli.Streams{In: strings.NewReader(""), Out: &s.out, Err: &s.out}
+	c := cluster.Cluster{Name: "web"}
+	for i, name := range s.nodes {
+		c.Nodes = append(c.Nodes, cluster.Node{Name: name, Number: i + 1, Address: netip.AddrFrom4([4]byte{192, 0, 2, byte(i + 1)}), Port: 7777})
+		s.facts[name] = &machine.Facts{Services: true, Online: []string{c.Name}}
+		s.daemons[name] = &clinit.Report{Syntax: 1}
+	}
+	config, _ := conf.Parse(clusterFile, nil)
+	s.must(config.AddClusters(&c))
+	s.write(clusterFile, string(config.Bytes()))
+	s.login = func(_ context.Context, node string) (provision.Ask, error) {
+		return func(ctx context.Context, step string, question []byte) ([]byte, error) {
+			return s.ask(ctx, node, step, question)
+		}, nil
 	}
 	return s
 }
@@ -63,17 +97,28 @@ func runningGroup() clinit.GroupReport {
 }
 
 func (s *site) ask(ctx context.Context, name, step string, question []byte) ([]byte, error) {
-	scripted, err := s.answer(name, step, question)
 	s.lock.Lock()
 	defer s.lock.Unlock()
+	key := step + " " + name
+	if !slices.Contains(readOnlySteps, step) {
+		s.steps = append(s.steps, key)
+	}
+	s.questions[key] = string(question)
 	if step == "set-level" {
 		s.know(s.started)
 	}
-	if s.answers[step] != nil || s.answers[step+" "+name] != nil {
-		return scripted, err
+	answer, given := s.answers[key]
+	if !given {
+		answer, given = s.answers[step]
+	}
+	if given {
+		err, _ := answer.(error)
+		return encodeReply(answer, err)
 	}
 	m := machine.Below(filepath.Join(s.dir, name))
 	switch step {
+	case "look":
+		return encodeReply(s.facts[name], nil)
 	case "look-clinit":
 		c, err := m.LookAtClinit(ctx, struct{}{})
 		c.Running = c.Table != "" && s.daemons[name] != nil
@@ -88,7 +133,7 @@ func (s *site) ask(ctx context.Context, name, step string, question []byte) ([]b
 	case "edit-table":
 		return encodeReply(nil, m.EditTable(ctx, decodeQuestion[machine.Edit](s.t, question)))
 	}
-	return scripted, err
+	return encodeReply(nil, nil)
 }
 
 func decodeQuestion[Q any](t *testing.T, text []byte) (question Q) {
@@ -118,17 +163,15 @@ func (s *site) know(g clinit.GroupReport) {
 
 // before calls do before each time that a node does a step.
 func (s *site) before(step string, do func()) {
-	connect := s.connect
-	s.connect = func(ctx context.Context, n *node) error {
-		err := connect(ctx, n)
-		ask := n.ask
-		n.ask = func(ctx context.Context, name string, question []byte) ([]byte, error) {
+	login := s.login
+	s.login = func(ctx context.Context, node string) (provision.Ask, error) {
+		ask, err := login(ctx, node)
+		return func(ctx context.Context, name string, question []byte) ([]byte, error) {
 			if name == step {
 				do()
 			}
 			return ask(ctx, name, question)
-		}
-		return err
+		}, err
 	}
 }
 
@@ -168,14 +211,32 @@ func (s *site) files() map[string]file {
 	return all
 }
 
-// edit runs a command. Afterwards s.steps has only its steps that can change a node.
+// edit runs a command.
 func (s *site) edit(do func(*editor) error) error {
-	s.steps, s.remaining = nil, nil
+	s.steps = nil
 	s.out.Reset()
-	e := &editor{session: &s.session, members: s.cluster, root: filepath.Join(s.dir, "alpha"), group: "web", tables: map[*node]*table{}}
-	err := e.withTables(s.t.Context(), do)
-	s.steps = slices.DeleteFunc(s.steps, func(step string) bool { return slices.Contains(readOnlySteps, strings.Fields(step)[0]) })
-	return err
+	session := provision.NewSession(s.Options, "web", s.nodes, s.login)
+	return newEditor(session, filepath.Join(s.dir, "alpha"), "web").withTables(s.t.Context(), do)
+}
+
+// check compares the steps, and looks for texts in the output and the error. Nodes that do the same step at the same time
+// are sorted.
+func (s *site) check(err error, steps string, texts ...string) {
+	s.t.Helper()
+	for from, to := 0, 0; from < len(s.steps); from = to {
+		for to < len(s.steps) && strings.Fields(s.steps[to])[0] == strings.Fields(s.steps[from])[0] {
+			to++
+		}
+		slices.Sort(s.steps[from:to])
+	}
+	if got := strings.Join(s.steps, ", "); got != steps {
+		s.t.Errorf("the steps are\n%s\nwant\n%s\n%s%v", got, steps, &s.out, err)
+	}
+	for _, want := range texts {
+		if got := fmt.Sprint(&s.out, "error: ", err); !strings.Contains(got, want) {
+			s.t.Errorf("%q is missing in\n%s", want, got)
+		}
+	}
 }
 
 // add is clinit add web, with options such as "unit nginx, after db". DIR is replaced by s.dir.
@@ -212,9 +273,9 @@ func (s *site) refuses(command func() error, nodes, what, fix string) {
 // expectTables checks the lines of both tables.
 func (s *site) expectTables(want string) {
 	s.t.Helper()
-	for _, n := range s.cluster.all {
-		if got := s.files()[n.name+build.TableFile].text; !slices.Equal(service.Entries(got), service.Entries(want)) {
-			s.t.Errorf("the table of %s is\n%swant\n%s", n.name, got, want)
+	for _, n := range s.nodes {
+		if got := s.files()[n+build.TableFile].text; !slices.Equal(service.Entries(got), service.Entries(want)) {
+			s.t.Errorf("the table of %s is\n%swant\n%s", n, got, want)
 		}
 	}
 }

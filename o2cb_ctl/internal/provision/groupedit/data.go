@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package provision
+package groupedit
 
 import (
 	"context"
@@ -21,7 +21,7 @@ func (a *addition) canPredictData() bool {
 	if a.spec.Has("agent", "start", "after", "with") || slices.ContainsFunc(a.spec.Values("unit"), mountsDisk) {
 		return false
 	}
-	allowed := slices.DeleteFunc(slices.Clone(a.all), func(n *node) bool { return !a.allows(n) })
+	allowed := slices.DeleteFunc(slices.Clone(a.all), func(n string) bool { return !a.allows(n) })
 	return len(allowed) > 1
 }
 
@@ -39,14 +39,14 @@ func (a *addition) describeLocalData(folders []string) (what, fix string) {
 
 // rejectLocalData fails because the started group has local data on its node. It stops the group before clients store
 // more there, unless the group was in service before this command.
-func (a *addition) rejectLocalData(ctx context.Context, at *node, folders []string) error {
+func (a *addition) rejectLocalData(ctx context.Context, at string, folders []string) error {
 	what, fix := a.describeLocalData(folders)
 	state := "It keeps running"
 	if !a.wasRunning {
 		state = "It is stopped again"
 		if err := a.stop(ctx, at); err != nil {
-			return fmt.Errorf("on %s, %s, and its stop has failed: %v", at.name, what, err) //nolint:errorlint // it has its own advice
+			return fmt.Errorf("on %s, %s, and its stop has failed: %v", at, what, err) //nolint:errorlint // it has its own advice
 		}
 	}
-	return groupError{fmt.Errorf("on %s, %s. %s. To keep the data, %s", at.name, what, state, fix)}
+	return groupError{fmt.Errorf("on %s, %s. %s. To keep the data, %s", at, what, state, fix)}
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package provision
+package groupedit
 
 import (
 	"cmp"
@@ -12,14 +12,15 @@ import (
 	"slices"
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/machine"
 )
 
 // tryAddresses makes another node connect to the group's addresses and ports, and leaves a warning for each that does
 // not answer. owner is the node that runs the group. The group's own checks cannot find this fault, because their
 // packets never leave the owner.
-func (a *addition) tryAddresses(ctx context.Context, owner *node) {
-	at := slices.IndexFunc(a.all, func(n *node) bool { return n != owner && a.allows(n) })
+func (a *addition) tryAddresses(ctx context.Context, owner string) {
+	at := slices.IndexFunc(a.all, func(n string) bool { return n != owner && a.allows(n) })
 	if at < 0 || !a.spec.Has("address", "nfs") {
 		return
 	}
@@ -27,15 +28,15 @@ func (a *addition) tryAddresses(ctx context.Context, owner *node) {
 	if a.spec.Has("nfs") {
 		question.Package = a.group
 	}
-	silent, _ := call(ctx, a.all[at], machine.StepTryAddresses, question) // a failed try is no reason for a warning
+	silent, _ := provision.Call(ctx, a.Session, a.all[at], machine.StepTryAddresses, question) // a failed try is no reason for a warning
 	for _, address := range silent {
 		if port, err := netip.ParseAddrPort(address); err == nil {
-			a.leave(owner, fmt.Sprintf("%s cannot connect to %s, so try it from a client. If firewalld blocks the port, type on every node: "+
-				"firewall-cmd --add-port=%d/tcp && firewall-cmd --permanent --add-port=%[3]d/tcp", a.all[at].name, port, port.Port()))
+			a.Leave(owner, fmt.Sprintf("%s cannot connect to %s, so try it from a client. If firewalld blocks the port, type on every node: "+
+				"firewall-cmd --add-port=%d/tcp && firewall-cmd --permanent --add-port=%[3]d/tcp", a.all[at], port, port.Port()))
 			continue
 		}
-		a.leave(owner, fmt.Sprintf("%s cannot reach the address %s, so try it from a client. A firewall or a missing route may be the cause. "+
-			"In a cloud, an address works only after the provider has assigned it to the machine.", a.all[at].name, address))
+		a.Leave(owner, fmt.Sprintf("%s cannot reach the address %s, so try it from a client. A firewall or a missing route may be the cause. "+
+			"In a cloud, an address works only after the provider has assigned it to the machine.", a.all[at], address))
 	}
 }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package provision
+package groupedit
 
 import (
 	"context"
@@ -25,8 +25,9 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/groupedit/service"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/machine"
-	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/service"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/ssh"
 )
 
@@ -115,13 +116,13 @@ func withoutLogin(s *site) {
 	shell, err := ssh.Open(s.Std, "false")
 	s.must(err)
 	s.t.Cleanup(shell.Close)
-	connect := s.connect
-	s.connect = func(ctx context.Context, n *node) error {
-		if n.name != "beta" {
-			return connect(ctx, n)
+	login := s.login
+	s.login = func(ctx context.Context, node string) (provision.Ask, error) {
+		if node != "beta" {
+			return login(ctx, node)
 		}
-		_, err := shell.Login(ctx, n.name, netip.Addr{})
-		return err
+		_, err := shell.Login(ctx, node, netip.Addr{})
+		return nil, err
 	}
 }
 
@@ -163,7 +164,7 @@ func TestAddServiceRefuses(t *testing.T) {
 		"a local group would start": {server, func(s *site) {
 			s.write(build.TableFile, "db:a:run,:respawn:sleep 2000\n:::boot:db=run\n")
 			delete(s.daemons, "beta")
-		}, "beta", "would also start the group db", startClinit},
+		}, "beta", "would also start the group db", machine.StartClinit},
 		"error in an old line": {server, withTable("db:a:run,:sometimes:true\n"), "alpha", "/etc/cltab:1: ", "test or ocf; then type clbuild"},
 		"unknown group":        {server + ", after db", unchanged, "alpha", "in the line :::after:web=db", "name of a group"},
 		"unknown node":         {server + ", prefer betta", unchanged, "alpha", "in the line :::prefer:web=betta", "beta"},
@@ -224,10 +225,10 @@ func TestAddServiceRunsNoUntrustedTest(t *testing.T) {
 func TestServiceWithoutCluster(t *testing.T) {
 	manager := libo2cb.New(libo2cb.Options{Root: fixture.Lay(t, fixture.Machine(), nil)})
 	spec := service.Spec{Name: "web"}
-	fixture.Says(t, AddService(t.Context(), Options{}, manager, spec), "what is web to run?")
+	fixture.Says(t, Add(t.Context(), provision.Options{}, manager, spec), "what is web to run?")
 	spec.Options = []service.Option{{Name: "unit", Value: "nginx"}}
-	fixture.Says(t, AddService(t.Context(), Options{SSH: "ssh"}, manager, spec), "in no cluster")
-	fixture.Says(t, RemoveService(t.Context(), Options{SSH: "ssh"}, manager, "web"), "in no cluster")
+	fixture.Says(t, Add(t.Context(), provision.Options{SSH: "ssh"}, manager, spec), "in no cluster")
+	fixture.Says(t, Remove(t.Context(), provision.Options{SSH: "ssh"}, manager, "web"), "in no cluster")
 }
 
 // TestAddServiceAccepts has the cases that come close to a refusal, and the warnings.
@@ -306,7 +307,9 @@ func TestAddServiceNeedsConsent(t *testing.T) {
 	s := newSite(t)
 	s.DryRun = true
 	s.check(s.add(server), "", "add to /etc/cltab", success)
-	screen := terminal(t, "n\n")
+	keyboard, screen := fixture.Terminal(t)
+	_, err := keyboard.WriteString("n\n")
+	s.must(err)
 	s.DryRun, s.Std.In, s.Std.Err = false, screen, screen
 	s.check(s.add(server), "", "nothing was changed")
 	s.expectTables("")
@@ -337,9 +340,9 @@ func TestAddServiceHidesPassword(t *testing.T) {
 	s := newSite(t)
 	s.write(build.TableFile, dbTable)
 	s.check(s.add("command env mariadb-admin -pSECRET"), serviceAdded, success)
-	for _, n := range s.cluster.all {
-		if mode := s.files()[n.name+build.TableFile].mode; mode&0o077 != 0 {
-			t.Errorf("the table of %s has mode %v", n.name, mode)
+	for _, n := range s.nodes {
+		if mode := s.files()[n+build.TableFile].mode; mode&0o077 != 0 {
+			t.Errorf("the table of %s has mode %v", n, mode)
 		}
 	}
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package provision
+package groupedit
 
 import (
 	"fmt"
@@ -8,7 +8,8 @@ import (
 	"strings"
 
 	"github.com/o2cb-go/o2cb/internal/lazy"
-	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/service"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/groupedit/service"
 )
 
 var (
@@ -19,23 +20,23 @@ var (
 // checkCommands reports the commands and checks that would not do what the user expects. For example, a command that
 // searches processes by a pattern also matches the sudo or shell that runs "clinit add", because their arguments
 // contain that pattern.
-func (a *addition) checkCommands(found *problems) {
+func (a *addition) checkCommands(found *provision.Problems) {
 	const fix = "begin the pattern with ^, or type clinit add directly in root's shell"
 	callers := callers()
 	for _, c := range service.Commands(a.lines) {
 		for _, arguments := range callers {
 			switch finds, kills := c.Finds(strings.Join(arguments, " ")); {
 			case kills:
-				found.add(a.own.name, fmt.Sprintf("%s would also kill the %s that runs clinit add", c.Text, arguments[0]), fix)
+				found.Add(a.own, fmt.Sprintf("%s would also kill the %s that runs clinit add", c.Text, arguments[0]), fix)
 			case finds:
-				a.leave(a.own, fmt.Sprintf("%s also finds the %s that runs clinit add. Check the service again afterwards:",
+				a.Leave(a.own, fmt.Sprintf("%s also finds the %s that runs clinit add. Check the service again afterwards:",
 					c.Text, arguments[0]), "clstat")
 			}
 		}
 	}
 	for _, check := range a.spec.Values("check") {
 		if mysqlCheck().MatchString(check) {
-			a.leave(a.own, "MariaDB logs each check of its port as an aborted connection. The check 'mariadb-admin ping' avoids that, and also detects a server that hangs.")
+			a.Leave(a.own, "MariaDB logs each check of its port as an aborted connection. The check 'mariadb-admin ping' avoids that, and also detects a server that hangs.")
 		}
 	}
 }

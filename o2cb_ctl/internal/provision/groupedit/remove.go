@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package provision
+package groupedit
 
 import (
 	"context"
@@ -12,24 +12,24 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/groupedit/service"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/machine"
-	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/service"
 )
 
-// RemoveService stops a group, and deletes its lines from the tables of all nodes.
+// Remove stops a group, and deletes its lines from the tables of all nodes.
 //
 // The table keeps systemd from starting the group's units. So they are disabled before their lines go.
-func RemoveService(ctx context.Context, o Options, manager *libo2cb.Manager, group string) error {
+func Remove(ctx context.Context, o provision.Options, manager *libo2cb.Manager, group string) error {
 	return edit(ctx, o, manager, group, func(e *editor) error { return e.removeService(ctx) })
 }
 
 func (e *editor) removeService(ctx context.Context) error {
-	if err := e.refuse(e.lookAtRemoval(ctx)); err != nil {
+	if err := e.Refuse(e.lookAtRemoval(ctx)); err != nil {
 		return err
 	}
-	return e.change(ctx, e.removalSteps(), false,
-		e.group+" is removed. Its files stay: if they are on a shared volume, never start it on two nodes",
-		func() error { return e.remove(ctx) })
+	result := e.group + " is removed. Its files stay: if they are on a shared volume, never start it on two nodes"
+	return e.Change(ctx, e.removalSteps(), func() (string, error) { return result, e.remove(ctx) })
 }
 
 // tableHasGroup reports whether a node's table has lines of the group. lookAtRemoval must have set t.next.
@@ -52,7 +52,7 @@ func (e *editor) removedUnits() (all []string) {
 
 // lookAtRemoval computes the next table of each node, and returns the problems that prevent the removal. It fails if
 // no node has the group.
-func (e *editor) lookAtRemoval(ctx context.Context) (found problems, err error) {
+func (e *editor) lookAtRemoval(ctx context.Context) (found provision.Problems, err error) {
 	for _, n := range e.all {
 		t := e.tables[n]
 		t.next.Access = t.Access
@@ -61,7 +61,7 @@ func (e *editor) lookAtRemoval(ctx context.Context) (found problems, err error) 
 		before, _ := cltab.Parse(build.TableFile, t.Table)
 		for _, other := range before.Groups() {
 			if before.Policy(other).With == e.group || slices.Contains(before.After(other), e.group) {
-				found.add(n.name, "group "+other+" needs group "+e.group,
+				found.Add(n, "group "+other+" needs group "+e.group,
 					"first type clinit remove "+other+", or delete its setting after or with and type clbuild")
 			}
 		}
@@ -70,10 +70,10 @@ func (e *editor) lookAtRemoval(ctx context.Context) (found problems, err error) 
 		case len(found) > 0:
 			// A problem is known already.
 		case findings.Err() != nil:
-			found.add(n.name, build.TableFile+" has errors in other lines",
+			found.Add(n, build.TableFile+" has errors in other lines",
 				"clinit check shows them; correct them, and type clbuild")
 		case g.Cluster != nil && g.Cluster.Frozen:
-			found.add(n.name, "group "+e.group+" is frozen, so it cannot stop", "clinit thaw "+e.group)
+			found.Add(n, "group "+e.group+" is frozen, so it cannot stop", "clinit thaw "+e.group)
 		}
 	}
 	if len(e.where(e.tableHasGroup)) == 0 && len(e.where(e.daemonKnowsGroup)) == 0 {
@@ -86,38 +86,38 @@ func (e *editor) lookAtRemoval(ctx context.Context) (found problems, err error) 
 	if len(found) > 0 {
 		return found, nil
 	}
-	err = e.lookAtNext(ctx, func(*node) machine.Service { return machine.Service{Units: e.removedUnits()} })
+	err = e.lookAtNext(ctx, func(string) machine.Service { return machine.Service{Units: e.removedUnits()} })
 	for _, n := range e.where(func(t *table) bool { return slices.Contains(t.check.Left, e.group) }) {
-		found.add(n.name, "group "+e.group+" runs there without clinit, so it cannot be stopped", "type there: clform")
+		found.Add(n, "group "+e.group+" runs there without clinit, so it cannot be stopped", "type there: clform")
 	}
 	return found, err
 }
 
 // stoppers returns the nodes that are told to stop the group. For a cluster group, one node is enough. A local group
 // may run on all nodes that have it.
-func (e *editor) stoppers() []*node {
+func (e *editor) stoppers() []string {
 	nodes := e.where(func(t *table) bool { return e.tableHasGroup(t) && e.daemonKnowsGroup(t) })
 	if g, at := e.state(); g.Cluster != nil && slices.Contains(nodes, at) {
-		return []*node{at}
+		return []string{at}
 	}
 	return nodes
 }
 
-func (e *editor) removalSteps() []Step {
-	steps := []Step{}
+func (e *editor) removalSteps() []provision.Step {
+	steps := []provision.Step{}
 	for _, n := range e.stoppers() {
-		steps = addStep(steps, n, "stop "+e.group)
+		steps = provision.AddStep(steps, n, "stop "+e.group)
 	}
 	steps = e.effectSteps(e.unitSteps(steps), false)
 	if units := e.removedUnits(); len(units) > 0 {
-		steps = append(steps, Step{namesOf(e.all),
-			"leave " + strings.Join(units, " and ") + " disabled, or masked if another unit would start it"})
+		steps = append(steps, provision.Step{Nodes: e.all,
+			Does: "leave " + strings.Join(units, " and ") + " disabled, or masked if another unit would start it"})
 	}
 	for _, n := range e.all {
 		if lines, _ := service.Split(e.tables[n].Table, e.group); len(lines) > 0 {
-			steps = addStep(steps, n, "take "+e.group+" out of "+build.TableFile+":", lines...)
+			steps = provision.AddStep(steps, n, "take "+e.group+" out of "+build.TableFile+":", lines...)
 		} else {
-			steps = addStep(steps, n, "read "+build.TableFile+" again")
+			steps = provision.AddStep(steps, n, "read "+build.TableFile+" again")
 		}
 	}
 	return steps
@@ -129,13 +129,13 @@ func (e *editor) remove(ctx context.Context) error {
 		return err
 	}
 	masked := make([][]string, len(e.all))
-	err := each(e.all, func(n *node) (err error) {
-		masked[slices.Index(e.all, n)], err = call(ctx, n, machine.StepMaskUnits, e.removedUnits())
+	err := e.Each(e.all, func(n string) (err error) {
+		masked[slices.Index(e.all, n)], err = provision.Call(ctx, e.Session, n, machine.StepMaskUnits, e.removedUnits())
 		return err
 	})
 	for i, n := range e.all {
 		if units := strings.Join(masked[i], " "); units != "" {
-			e.leave(n, units+" is masked, so that no other unit starts it on every node. Before you use it again, type:",
+			e.Leave(n, units+" is masked, so that no other unit starts it on every node. Before you use it again, type:",
 				"systemctl unmask "+units)
 		}
 	}
@@ -143,7 +143,7 @@ func (e *editor) remove(ctx context.Context) error {
 		err = e.write(ctx, false)
 	}
 	if err == nil && e.tables[e.own].Running {
-		_, err = call(ctx, e.own, machine.StepAwaitHealth, e.group)
+		_, err = provision.Call(ctx, e.Session, e.own, machine.StepAwaitHealth, e.group)
 	}
 	return err
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package provision
+package groupedit
 
 import (
 	"cmp"
@@ -21,19 +21,20 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/groupedit/service"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/machine"
-	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/service"
 )
 
 // This file implements "clinit add" in four phases: look finds the problems, steps describes the plan, perform
 // changes the nodes and starts the group, and review checks the result. A standby is a node that could take the group
 // over.
 
-// AddService makes a service a group of the cluster, which manager controls, and waits until it runs.
+// Add makes a service a group of the cluster, which manager controls, and waits until it runs.
 //
 // The order of the steps keeps an interrupted call safe. First the units stop on all nodes. Only then does any table
 // name them, and a table starts them only with the group's lease.
-func AddService(ctx context.Context, o Options, manager *libo2cb.Manager, spec service.Spec) error {
+func Add(ctx context.Context, o provision.Options, manager *libo2cb.Manager, spec service.Spec) error {
 	lines, err := spec.Lines()
 	if err != nil {
 		return cli.BadUsage(err)
@@ -42,32 +43,36 @@ func AddService(ctx context.Context, o Options, manager *libo2cb.Manager, spec s
 }
 
 func (e *editor) addService(ctx context.Context, spec service.Spec, lines []string) error {
-	a := &addition{editor: e, spec: spec, lines: lines, missing: map[*node][]string{}}
-	if err := e.refuse(a.look(ctx)); err != nil {
+	a := &addition{editor: e, spec: spec, lines: lines, missing: map[string][]string{}}
+	if err := e.Refuse(a.look(ctx)); err != nil {
 		return err
 	}
 	g, _ := a.state()
 	a.wasRunning = g.Summary() == "running"
 	steps := a.steps()
 	if len(steps) == 0 {
-		e.say("%s has these options already\n", a.group)
+		e.Say("%s has these options already\n", a.group)
 	}
-	return e.change(ctx, steps, false, "", func() error { return a.perform(ctx) })
+	return e.Change(ctx, steps, func() (string, error) {
+		err := a.perform(ctx)
+		return a.result, err
+	})
 }
 
-// addition is the state of AddService.
+// addition is the state of Add.
 type addition struct {
 	*editor
 	spec    service.Spec
-	lines   []string           // the group's lines for the table
-	missing map[*node][]string // the lines that a node's table lacks
-	parsed  *cltab.Table       // the next table of this node; checkTable sets it
+	lines   []string            // the group's lines for the table
+	missing map[string][]string // the lines that a node's table lacks
+	parsed  *cltab.Table        // the next table of this node; checkTable sets it
 
-	wasRunning bool // the group ran before this command
+	wasRunning bool   // the group ran before this command
+	result     string // the last line of the output; review sets it
 }
 
 // look returns what is in the way: in the tables, and then on the machines.
-func (a *addition) look(ctx context.Context) (found problems, err error) {
+func (a *addition) look(ctx context.Context) (found provision.Problems, err error) {
 	a.compareTables(&found)
 	if len(found) > 0 {
 		return found, nil
@@ -80,7 +85,7 @@ func (a *addition) look(ctx context.Context) (found problems, err error) {
 	question := machine.Service{Units: a.units(a.tables[a.own].next.Table), Addresses: a.spec.Values("address")}
 	for _, text := range question.Addresses {
 		// Check that an address is unused only if all tables lack it. Otherwise this group may be using it.
-		hasAddress := func(n *node) bool { return !slices.Contains(a.missing[n], ":::address:"+a.group+"="+text) }
+		hasAddress := func(n string) bool { return !slices.Contains(a.missing[n], ":::address:"+a.group+"="+text) }
 		if !slices.ContainsFunc(a.all, hasAddress) {
 			question.Probe = append(question.Probe, text)
 		}
@@ -94,7 +99,7 @@ func (a *addition) look(ctx context.Context) (found problems, err error) {
 	if a.canPredictData() {
 		question.Data = strings.Join(a.lines, "\n")
 	}
-	err = a.lookAtNext(ctx, func(n *node) machine.Service {
+	err = a.lookAtNext(ctx, func(n string) machine.Service {
 		if !a.allows(n) {
 			return machine.Service{Units: question.Units, New: question.New}
 		}
@@ -105,10 +110,10 @@ func (a *addition) look(ctx context.Context) (found problems, err error) {
 	}
 	for _, n := range a.all {
 		for _, o := range a.tables[n].facts.Obstacles {
-			found.add(n.name, o.What, o.Fix)
+			found.Add(n, o.What, o.Fix)
 		}
 		if a.tables[n].facts.Pacemaker { // not a problem: it may manage other services
-			a.leave(n, "Pacemaker runs or starts at boot. If it has this service too, it starts a second copy. Unless you still need Pacemaker, type:",
+			a.Leave(n, "Pacemaker runs or starts at boot. If it has this service too, it starts a second copy. Unless you still need Pacemaker, type:",
 				"systemctl stop pacemaker", "systemctl mask pacemaker")
 		}
 		if a.allows(n) {
@@ -123,27 +128,27 @@ func (a *addition) look(ctx context.Context) (found problems, err error) {
 
 // isNew reports whether no node has the group yet.
 func (a *addition) isNew() bool {
-	return !slices.ContainsFunc(a.all, func(n *node) bool { return len(a.missing[n]) < len(a.lines) })
+	return !slices.ContainsFunc(a.all, func(n string) bool { return len(a.missing[n]) < len(a.lines) })
 }
 
 // allows reports whether the next table lets the group run on a node.
-func (a *addition) allows(n *node) bool { return a.parsed.Policy(a.group).Allows(n.name) }
+func (a *addition) allows(n string) bool { return a.parsed.Policy(a.group).Allows(n) }
 
 // compareTables computes the next table of each node, and the lines that it lacks. Apart from this group, the nodes
 // must have the same lines.
-func (a *addition) compareTables(found *problems) {
+func (a *addition) compareTables(found *provision.Problems) {
 	own := a.tables[a.own]
 	var packages map[string]string
 	if a.spec.Has("nfs") {
 		packages = map[string]string{a.group: own.Packages[a.group]}
 		if packages[a.group] == "" {
-			found.add(a.own.name, "/etc/hanfs/"+a.group+".conf is missing",
+			found.Add(a.own, "/etc/hanfs/"+a.group+".conf is missing",
 				"o2cb_ctl hanfs sample --help shows how to write it")
 		}
 	}
 	defined := build.Config{Table: strings.Join(a.lines, "\n")}
 	if err := defined.ReadDefinitions(a.root); err != nil {
-		found.add(a.own.name, err.Error(), "make the file readable")
+		found.Add(a.own, err.Error(), "make the file readable")
 	}
 	_, ownRest := service.Split(own.Table, a.group)
 	for _, n := range a.all {
@@ -160,47 +165,47 @@ func (a *addition) compareTables(found *problems) {
 		}
 		switch g, _ := machine.GroupOf(t.Report, a.group); {
 		case !ok:
-			found.add(n.name, a.group+" exists already, with other options",
+			found.Add(n, a.group+" exists already, with other options",
 				"to change it, edit "+build.TableFile+" and type clbuild, or first type clinit remove "+a.group)
 		case !slices.Equal(service.Entries(rest), service.Entries(ownRest)):
-			found.add(n.name, "its "+build.TableFile+" differs from the one on "+a.own.name,
+			found.Add(n, "its "+build.TableFile+" differs from the one on "+a.own,
 				"type clbuild on the node with the right table")
 		case g.Cluster != nil && g.Cluster.Frozen:
-			found.add(n.name, "group "+a.group+" is frozen", "clinit thaw "+a.group)
+			found.Add(n, "group "+a.group+" is frozen", "clinit thaw "+a.group)
 		case t.Report != nil && t.Report.Cluster != nil && t.Report.Cluster.Halted:
-			found.add(n.name, "the cluster is halted, so no group starts", "clform")
-		case !t.Running && localGroup(t.Table) != "":
-			found.add(n.name, "clinit does not run, and would also start the group "+
-				localGroup(t.Table)+", which is not the cluster's",
-				"if that group is to run on this node, type there: "+startClinit)
+			found.Add(n, "the cluster is halted, so no group starts", "clform")
+		case !t.Running && t.LocalGroup() != "":
+			found.Add(n, "clinit does not run, and would also start the group "+
+				t.LocalGroup()+", which is not the cluster's",
+				"if that group is to run on this node, type there: "+machine.StartClinit)
 		}
 		a.checkUnread(n, len(has) > 0 && len(missing) == 0, found)
 	}
 }
 
 // checkTable finds what is wrong with the next table on any machine.
-func (a *addition) checkTable(found *problems) {
+func (a *addition) checkTable(found *provision.Problems) {
 	text := a.tables[a.own].next.Table
 	parsed, findings := cltab.Parse(build.TableFile, text)
 	a.parsed = parsed
-	for _, f := range append(findings, parsed.CheckNames(namesOf(a.all), nil)...) {
+	for _, f := range append(findings, parsed.CheckNames(a.all, nil)...) {
 		if line := lineOf(text, f.Line); slices.Contains(a.lines, line) {
-			found.add(a.own.name, f.Found+", in the line "+line, asOption(f.Mend))
+			found.Add(a.own, f.Found+", in the line "+line, asOption(f.Mend))
 		} else if f.Severity == cluster.SeverityError {
-			found.add(a.own.name, fmt.Sprintf("%s:%d: %s", build.TableFile, f.Line, f.Found),
+			found.Add(a.own, fmt.Sprintf("%s:%d: %s", build.TableFile, f.Line, f.Found),
 				f.Mend+"; then type clbuild")
 		}
 	}
 	for _, name := range a.units(text) {
 		if name == "ssh.service" || name == "sshd.service" {
-			found.add(a.own.name, "without "+name+" you could not log in on the other nodes",
+			found.Add(a.own, "without "+name+" you could not log in on the other nodes",
 				"give the second server its own unit")
 		}
 		runsUnitElsewhere := func(l cltab.Line) bool {
 			return l.Unit() == name && l.Group != a.group && l.Mode != cltab.Off
 		}
 		if at := slices.IndexFunc(parsed.Lines, runsUnitElsewhere); at >= 0 {
-			found.add(a.own.name, "group "+parsed.Lines[at].Group+" has "+name+" already",
+			found.Add(a.own, "group "+parsed.Lines[at].Group+" has "+name+" already",
 				"name another unit, or first type clinit remove "+parsed.Lines[at].Group)
 		}
 	}
@@ -229,22 +234,22 @@ func lineOf(text string, number int) string {
 }
 
 // checkNode reports why a node could not run the group. Lesser warnings become tasks.
-func (a *addition) checkNode(n *node, found *problems) {
+func (a *addition) checkNode(n string, found *provision.Problems) {
 	t := a.tables[n]
 	// blocked is true once a problem of this node is known. The general obstacle at the end is then left out.
 	blocked := len(t.facts.Obstacles) > 0
 	for _, o := range []*clinit.Obstacle{t.facts.NoCgroups, t.facts.SELinux} {
 		if o != nil {
-			found.add(n.name, o.What, o.Fix)
+			found.Add(n, o.What, o.Fix)
 		}
 	}
 	if len(t.facts.LocalData) > 0 {
 		what, fix := a.describeLocalData(t.facts.LocalData)
-		found.add(n.name, what, fix)
+		found.Add(n, what, fix)
 	}
 	for _, u := range t.facts.Units {
 		if u.ID != u.Name { // disabling it would remove the alias
-			found.add(n.name, u.Name+" is only another name of "+u.ID, "write --unit "+u.ID)
+			found.Add(n, u.Name+" is only another name of "+u.ID, "write --unit "+u.ID)
 		}
 	}
 	for _, f := range t.check.Findings {
@@ -254,10 +259,10 @@ func (a *addition) checkNode(n *node, found *problems) {
 		case !slices.Contains(a.lines, lineOf(t.next.Table, f.Line)):
 			// The finding is not about a line of this group.
 		case isWrong || isUnsafe:
-			found.add(n.name, f.Found, asOption(f.Mend))
+			found.Add(n, f.Found, asOption(f.Mend))
 			blocked = true
 		case f.Code != cltab.CodeMissing: // the standby's check knows whether the group provides the file itself
-			a.leave(n, f.Found+": "+f.Mend)
+			a.Leave(n, f.Found+": "+f.Mend)
 		}
 	}
 	for _, note := range t.check.Notes {
@@ -265,14 +270,14 @@ func (a *addition) checkNode(n *node, found *problems) {
 		case note.Package != a.group:
 			// The note is not about this group's NFS package.
 		case loses:
-			found.add(n.name, what, fix)
+			found.Add(n, what, fix)
 		default:
-			a.leave(n, note.Found)
+			a.Leave(n, note.Found)
 		}
 	}
 	if o, is := t.check.Obstacles[a.group]; is && !blocked {
 		o = o.WithoutNode()
-		found.add(n.name, o.What, o.Fix)
+		found.Add(n, o.What, o.Fix)
 	}
 }
 
@@ -291,8 +296,8 @@ func losesSyncedWrites(warning string) (what, fix string, loses bool) {
 // checkAccounts compares the user IDs of the units' accounts between the nodes. With different IDs, the service could
 // not use its files after a failover. That is a problem if the account owns files on a volume already, and a task
 // otherwise.
-func (a *addition) checkAccounts(found *problems) {
-	nodes := slices.DeleteFunc(slices.Clone(a.all), func(n *node) bool { return !a.allows(n) })
+func (a *addition) checkAccounts(found *provision.Problems) {
+	nodes := slices.DeleteFunc(slices.Clone(a.all), func(n string) bool { return !a.allows(n) })
 	for _, n := range nodes {
 		for i, u := range a.tables[n].facts.Units {
 			first := a.tables[nodes[0]].facts.Units[i]
@@ -300,12 +305,12 @@ func (a *addition) checkAccounts(found *problems) {
 				continue
 			}
 			what := fmt.Sprintf("the user %s has the number %s there, and %s on %s",
-				u.User, cmp.Or(u.UID, "none"), cmp.Or(first.UID, "none"), nodes[0].name)
+				u.User, cmp.Or(u.UID, "none"), cmp.Or(first.UID, "none"), nodes[0])
 			const fix = "give it the same number on all nodes, with usermod -u"
 			if file := cmp.Or(first.Owns, u.Owns); file != "" {
-				found.add(n.name, what+", so only one node could use "+file, fix)
+				found.Add(n, what+", so only one node could use "+file, fix)
 			} else {
-				a.leave(n, what+". Before the service keeps files on a volume, "+fix+".")
+				a.Leave(n, what+". Before the service keeps files on a volume, "+fix+".")
 			}
 		}
 	}
@@ -315,36 +320,36 @@ func (a *addition) checkAccounts(found *problems) {
 func (a *addition) hasFailed() bool {
 	g, at := a.state()
 	g.Outage = false // a service that recovers after a failover must not be stopped
-	return at != nil && g.Health() == clinit.Down
+	return at != "" && g.Health() == clinit.Down
 }
 
 // failedStandbys returns the nodes that are no standby only because the group has failed there. With failback it
 // returns none, because clearing them could move a working service.
-func (a *addition) failedStandbys() []*node {
+func (a *addition) failedStandbys() []string {
 	g, _ := a.state()
 	if g.Cluster == nil || a.parsed.Policy(a.group).Failback {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(a.all), func(n *node) bool {
+	return slices.DeleteFunc(slices.Clone(a.all), func(n string) bool {
 		return !slices.ContainsFunc(g.Cluster.Obstacles, func(o clinit.Obstacle) bool {
-			return o.Node == n.name && o.Code == problemcode.GroupFailedThere && o.Subject == a.group
+			return o.Node == n && o.Code == problemcode.GroupFailedThere && o.Subject == a.group
 		})
 	})
 }
 
 // stopNodes returns the nodes that run the stop commands before the group is added.
-func (a *addition) stopNodes() []*node {
-	return slices.DeleteFunc(slices.Clone(a.all), func(n *node) bool {
+func (a *addition) stopNodes() []string {
+	return slices.DeleteFunc(slices.Clone(a.all), func(n string) bool {
 		return !a.isNew() || !a.spec.Has("stop") || !a.allows(n)
 	})
 }
 
 // timerSteps adds what the new lines change for timers with Persistent=.
-func (a *addition) timerSteps(steps []Step) []Step {
+func (a *addition) timerSteps(steps []provision.Step) []provision.Step {
 	for _, n := range a.all {
 		for _, u := range a.tables[n].facts.Units {
 			if len(u.Persistent) > 0 && !slices.Contains(a.units(a.tables[n].Table), u.Name) {
-				steps = addStep(steps, n, "override Persistent= of "+
+				steps = provision.AddStep(steps, n, "override Persistent= of "+
 					strings.Join(u.Persistent, " and ")+", so that a move repeats no job",
 					"A run that is due during a move is made up, but one during an outage is skipped.",
 					"Your own drop-in can keep the setting: see TIMERS in cltab(5).")
@@ -355,32 +360,32 @@ func (a *addition) timerSteps(steps []Step) []Step {
 }
 
 // steps describes what perform will do.
-func (a *addition) steps() []Step {
-	steps := a.timerSteps(a.unitSteps([]Step{}))
+func (a *addition) steps() []provision.Step {
+	steps := a.timerSteps(a.unitSteps([]provision.Step{}))
 	for _, n := range a.stopNodes() {
-		steps = addStep(steps, n, "stop a copy that runs already, with the command of --stop")
+		steps = provision.AddStep(steps, n, "stop a copy that runs already, with the command of --stop")
 	}
 	for _, n := range a.all {
 		t := a.tables[n]
 		if text, is := t.next.Packages[a.group]; is && text != t.Packages[a.group] {
-			steps = addStep(steps, n, "get /etc/hanfs/"+a.group+".conf from "+a.own.name)
+			steps = provision.AddStep(steps, n, "get /etc/hanfs/"+a.group+".conf from "+a.own)
 		}
 		for path, text := range t.next.Guests {
 			if n != a.own && !slices.Equal(text, t.Guests[path]) {
-				steps = addStep(steps, n, "get "+path+" from "+a.own.name)
+				steps = provision.AddStep(steps, n, "get "+path+" from "+a.own)
 			}
 		}
 	}
 	for _, n := range a.all {
 		if len(a.missing[n]) > 0 {
-			steps = addStep(steps, n, "add to "+build.TableFile+":", a.missing[n]...)
+			steps = provision.AddStep(steps, n, "add to "+build.TableFile+":", a.missing[n]...)
 		}
 	}
 	for _, n := range a.where(func(t *table) bool { return !t.Running || !t.Enabled }) {
-		steps = addStep(steps, n, "start clinit, now and at each boot")
+		steps = provision.AddStep(steps, n, "start clinit, now and at each boot")
 	}
 	for _, n := range a.failedStandbys() {
-		steps = addStep(steps, n, "forget that "+a.group+" has failed there")
+		steps = provision.AddStep(steps, n, "forget that "+a.group+" has failed there")
 	}
 	// A group that works already needs no start.
 	if g, _ := a.state(); g.Summary() == "running" && !a.hasFailed() {
@@ -393,23 +398,23 @@ func (a *addition) steps() []Step {
 			does += ", with " + strings.Join(where, " and ")
 		}
 		if a.allows(n) {
-			steps = addStep(steps, n, does)
+			steps = provision.AddStep(steps, n, does)
 		}
 	}
 	does := "start " + a.group
 	if a.spec.Has("guest") {
 		does += ", or adopt it without a reboot where it runs"
 	}
-	return append(steps, Step{Nodes: []string{"one node"}, Does: does})
+	return append(steps, provision.Step{Nodes: []string{"one node"}, Does: does})
 }
 
 // perform changes the nodes and starts the group. Every other copy of the service is stopped before a table names it;
-// see [AddService].
+// see [Add].
 func (a *addition) perform(ctx context.Context) error {
-	if err := do(ctx, a.all, machine.StepDisableUnits, a.units(a.tables[a.own].next.Table)); err != nil {
+	if err := provision.Do(ctx, a.Session, a.all, machine.StepDisableUnits, a.units(a.tables[a.own].next.Table)); err != nil {
 		return err
 	}
-	if err := do(ctx, a.stopNodes(), machine.StepRunStops, a.spec.Scripts(a.lines, "stop")); err != nil {
+	if err := provision.Do(ctx, a.Session, a.stopNodes(), machine.StepRunStops, a.spec.Scripts(a.lines, "stop")); err != nil {
 		return err
 	}
 	if err := a.write(ctx, true); err != nil {
@@ -424,7 +429,7 @@ func (a *addition) perform(ctx context.Context) error {
 		}
 		toClear = a.all
 	}
-	if err := do(ctx, toClear, machine.StepClearGroup, a.group); err != nil {
+	if err := provision.Do(ctx, a.Session, toClear, machine.StepClearGroup, a.group); err != nil {
 		return err
 	}
 	err := a.start(ctx)
@@ -440,7 +445,7 @@ func (a *addition) perform(ctx context.Context) error {
 // start starts the group and waits for the result. Every 20 seconds it prints the reason for the delay, if that has
 // changed.
 func (a *addition) start(ctx context.Context) error {
-	a.say("Waiting for %s to start\n", a.group)
+	a.Say("Waiting for %s to start\n", a.group)
 	done := make(chan error, 1)
 	go func() { done <- a.setLevel(ctx, a.own, machine.Level{Group: a.group, Level: "run"}) }()
 	for lastReason := ""; ; {
@@ -457,7 +462,7 @@ func (a *addition) start(ctx context.Context) error {
 		g, _, _ := a.current(ctx) // the wait reports what fails
 		why := waitingFor(g)
 		if why != "" && why != lastReason {
-			a.say("  %s\n", why)
+			a.Say("  %s\n", why)
 		}
 		lastReason = why
 	}
@@ -481,9 +486,9 @@ func waitingFor(g clinit.GroupReport) string {
 }
 
 // current returns the group as its node sees it now, and that node.
-func (a *addition) current(ctx context.Context) (g clinit.GroupReport, at *node, err error) {
-	err = each(a.all, func(n *node) (err error) {
-		a.tables[n].Report, err = call(ctx, n, machine.StepLookAtDaemon, struct{}{})
+func (a *addition) current(ctx context.Context) (g clinit.GroupReport, at string, err error) {
+	err = a.Each(a.all, func(n string) (err error) {
+		a.tables[n].Report, err = provision.Call(ctx, a.Session, n, machine.StepLookAtDaemon, struct{}{})
 		return err
 	})
 	g, at = a.state()
@@ -493,7 +498,7 @@ func (a *addition) current(ctx context.Context) (g clinit.GroupReport, at *node,
 // review checks that the started group runs, and stores in a.result where. It fails if the group has local data,
 // and leaves a task for anything else that would keep the service from surviving the loss of that node.
 func (a *addition) review(ctx context.Context) error {
-	report, err := call(ctx, a.own, machine.StepAwaitHealth, a.group)
+	report, err := provision.Call(ctx, a.Session, a.own, machine.StepAwaitHealth, a.group)
 	if err != nil {
 		return err
 	}
@@ -509,7 +514,7 @@ func (a *addition) review(ctx context.Context) error {
 	if !isRunning || g.Health() == clinit.Down || unchecked {
 		return groupError{fmt.Errorf("group %s is %s: %s", a.group, g.Where(), strings.Join(g.Why(), "; "))}
 	}
-	storage, err := call(ctx, at, machine.StepLookAtStorage, a.group)
+	storage, err := provision.Call(ctx, a.Session, at, machine.StepLookAtStorage, a.group)
 	if err != nil {
 		return err
 	}
@@ -522,7 +527,7 @@ func (a *addition) review(ctx context.Context) error {
 	}
 	for _, p := range report.Problems() {
 		if slices.Contains(p.Groups, a.group) {
-			a.leave(a.own, p.String())
+			a.Leave(a.own, p.String())
 		}
 	}
 	a.tryAddresses(ctx, at)
@@ -531,10 +536,10 @@ func (a *addition) review(ctx context.Context) error {
 	}
 	isCheckLine := func(l clinit.LineReport) bool { return l.Mode == string(cltab.Check) }
 	if a.spec.Has("address") && !slices.ContainsFunc(g.Lines, isCheckLine) {
-		a.leave(at, a.group+" has no check, so the status does not show whether its address answers. Type the same command with --check tcp:PORT, or with a URL.")
+		a.Leave(at, a.group+" has no check, so the status does not show whether its address answers. Type the same command with --check tcp:PORT, or with a URL.")
 	}
 	if storage.ReadOnly != "" {
-		a.leave(at, fmt.Sprintf("%s cannot write to a shared volume. If it has data, add ReadWritePaths= with that directory to its section [Service] on every node, and restart it:",
+		a.Leave(at, fmt.Sprintf("%s cannot write to a shared volume. If it has data, add ReadWritePaths= with that directory to its section [Service] on every node, and restart it:",
 			storage.ReadOnly),
 			"systemctl edit "+storage.ReadOnly, "clinit restart "+a.group)
 	}
