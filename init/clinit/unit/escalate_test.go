@@ -112,3 +112,49 @@ back.service active
 		}
 	}
 }
+
+// TestEscalationOfChangingUnit: a unit keeps the steps that it has had when its job or its state changes.
+func TestEscalationOfChangingUnit(t *testing.T) {
+	const began = time.Hour
+	type change struct {
+		active string
+		job    bool
+	}
+	for _, c := range []struct {
+		name    string
+		changes map[int]change // by the second
+		want    string
+	}{
+		{"its job is canceled", map[int]change{1: {"active", true}, 5: {"active", false}},
+			"0 request, 5 request, 6 request, 7 terminate, 28 kill, 39 stuck"},
+		{"it gets a job after its signal", map[int]change{5: {"active", true}},
+			"0 request, 1 request, 2 request, 3 terminate, 26 expedite, 37 kill, 48 stuck"},
+		{"it begins to stop after SIGKILL", map[int]change{25: {"deactivating", true}},
+			"0 request, 1 request, 2 request, 3 terminate, 24 kill, 35 stuck"},
+		{"it is started again while processes linger", map[int]change{1: {"inactive", false}, 9: {"active", false}},
+			"0 request, 9 request, 10 request, 11 terminate, 32 kill, 43 stuck"},
+	} {
+		s := state{name: "a.service", active: "active", cgroup: "/a", timeout: 20 * time.Second, changed: began}
+		e := newEscalation(s)
+		var got []string
+		for second, stuck := 0, false; !stuck && second < 3600; second++ {
+			now := began + time.Duration(second)*time.Second
+			if next, changes := c.changes[second]; changes {
+				s.active = next.active
+				s.hasJob = next.job
+				s.changed = now
+			}
+			var actions []action
+			actions, stuck = e.next([]state{s}, map[string]bool{s.name: s.hasJob}, now)
+			for _, a := range actions {
+				got = append(got, fmt.Sprint(second, " ", []string{"request", "expedite", "terminate", "kill"}[a.step]))
+			}
+			if stuck {
+				got = append(got, fmt.Sprint(second, " stuck"))
+			}
+		}
+		if got := strings.Join(got, ", "); got != c.want {
+			t.Errorf("%s:\ngot  %s\nwant %s", c.name, got, c.want)
+		}
+	}
+}
