@@ -10,13 +10,13 @@ import (
 )
 
 // Every event ends with a call of advance. It compares the runs with the lines of the level, and queues the actions
-// that are possible now. This file also has the rules for groups that wait for each other (Order).
+// that are possible now.
 
 // advance moves the group as far towards its level as it can without waiting. It stops the runs that do not belong
 // to the level, starts the level's lines in order, stops the processes that finished lines of other levels have
 // left, and sets the state.
 func (g *Group) advance(now time.Time) {
-	if g.Level == "" && !g.Final { // no level has been requested
+	if g.stage() == unasked {
 		return
 	}
 	was, shown := g.State, g.Shown
@@ -25,8 +25,8 @@ func (g *Group) advance(now time.Time) {
 		// The group waits for another group. updateHeld has set the state.
 	case g.stopUnwanted(now):
 		g.State = Stopping
-	case g.Final:
-		// The halt has stopped all runs.
+	case !g.stage().runsLines():
+		// The halt or the drop has stopped all runs.
 		g.Shown, g.State = g.Level, Done
 	default:
 		g.Shown = g.Level
@@ -46,12 +46,12 @@ func (g *Group) advance(now time.Time) {
 	}
 
 	// These states override the progress at the level. The first case that applies wins.
-	switch {
-	case g.Over():
-		// The halt has succeeded, so the state must not become HALTING again.
+	switch stage := g.stage(); {
+	case stage == over:
+		// The group stays DONE.
 	case g.Failed != "", slices.ContainsFunc(g.Runs, (*Run).stuck):
 		g.State = Stuck
-	case g.Ending:
+	case stage == halting, stage == clearing:
 		g.State = Halting
 	case g.Retrying:
 		g.State = Failed
@@ -71,24 +71,25 @@ func (g *Group) finishLevel(now time.Time) (advanced bool) {
 		return false
 	}
 
-	restarting := g.Back != ""
-	switch {
-	case restarting && g.resourceRemains():
+	switch stage := g.stage(); {
+	case stage == restarting && g.resourceRemains():
 		// Cancel the restart, because the old resource must not run beside the new one. A strict group halts.
-		g.Back = ""
-		g.Ending = g.Strict
+		g.endRestart()
+		if g.Strict {
+			g.beginHalt()
+		}
 		g.advance(now)
 		return true
-	case restarting:
+	case stage == restarting:
 		// The stop of a restart is complete.
 		level := g.Back
-		g.Back = ""
+		g.endRestart()
 		g.enterLevel(level, now)
 		return true
-	case g.Ending:
+	case stage == halting:
 		// The stop lines of a halt have run. Stop all remaining runs.
-		g.Failed = g.strictStopFailure() // first, because no run belongs to the level once Final is set
-		g.Final = true
+		g.Failed = g.strictStopFailure() // first, because no run belongs to the level after endLines
+		g.endLines()
 		g.advance(now)
 		return true
 	case g.Level == StopLevel && g.strictStopFailure() != "":
@@ -121,9 +122,19 @@ func (g *Group) stopFailure() string {
 	return ""
 }
 
+// serves reports whether the group is at a level at which others may use it.
+func (g *Group) serves() bool { return Serves(g.Lines, g.Level) }
+
+// Serves reports whether a group with these lines offers its service at a level. A level without lines stops it.
+func Serves(lines []cltab.Line, level string) bool {
+	return level != StopLevel && level != TestLevel && slices.ContainsFunc(lines, func(l cltab.Line) bool {
+		return l.Levels.Has(level) && l.Mode != cltab.Off && !isCleanup(l)
+	})
+}
+
 // wants reports whether a run belongs to the level.
 func (g *Group) wants(r *Run) bool {
-	return !r.Void && !g.Final && r.Line.Levels.Has(g.Level)
+	return !r.Void && g.stage().runsLines() && r.Line.Levels.Has(g.Level)
 }
 
 // stopUnwanted stops the runs that do not belong to the level, and reports whether the group must wait for them. It
@@ -131,6 +142,7 @@ func (g *Group) wants(r *Run) bool {
 func (g *Group) stopUnwanted(now time.Time) bool {
 	g.sweepUnits(now)
 	busy := false
+	stopsAll := !g.stage().runsLines() // the last step of a halt, or a drop
 	for _, r := range slices.Clone(g.Runs) {
 		if g.wants(r) {
 			continue
@@ -144,7 +156,7 @@ func (g *Group) stopUnwanted(now time.Time) bool {
 		case Finished:
 			// Only the last step of a halt stops leftovers here. Otherwise stopLeftovers does, after the new level
 			// has started.
-			if !g.Final {
+			if !stopsAll {
 				continue
 			}
 			if !r.Left {
@@ -160,7 +172,7 @@ func (g *Group) stopUnwanted(now time.Time) bool {
 			}
 		}
 		// A stop with Next == Clear holds up only the last step of a halt.
-		busy = busy || r.Next == Gone || g.Final
+		busy = busy || r.Next == Gone || stopsAll
 	}
 	return busy
 }
@@ -317,77 +329,4 @@ func (g *Group) stopCompleted(r *Run, now time.Time) {
 
 func (g *Group) remove(r *Run) {
 	g.Runs = slices.DeleteFunc(g.Runs, func(other *Run) bool { return other == r })
-}
-
-// Order describes the other groups that must start or stop before this one.
-type Order struct {
-	First    string `json:",omitempty"` // a group that must run before this one starts, and is not running; may be empty
-	Gone     bool   `json:",omitempty"` // First has stopped, so this group must stop too
-	Follower string `json:",omitempty"` // a group that must stop before this one, and has not stopped; may be empty
-	Runs     bool   `json:",omitempty"` // the guest runs although its group has not started, so a stop waits for Follower
-}
-
-// Arrange records the state of the groups that this one depends on, and acts on it.
-func (g *Group) Arrange(o Order, now time.Time) {
-	if !g.Heeds(o) {
-		return
-	}
-	stops := g.mustStopFor(o)
-	g.Order = o
-	if stops {
-		// Restart the group. The start is then held until First runs again.
-		g.Back, g.Interrupted = g.Level, true
-		g.enterLevel(StopLevel, now)
-		return
-	}
-	g.advance(now)
-}
-
-// Heeds reports whether Arrange would have an effect.
-func (g *Group) Heeds(o Order) bool { return o != g.Order || g.mustStopFor(o) }
-
-// mustStopFor reports whether the group has to stop because a group that it needs has stopped.
-func (g *Group) mustStopFor(o Order) bool {
-	if g.Held || g.halting() {
-		return false
-	}
-	return o.Gone && g.serves()
-}
-
-// halting reports whether the group is stopping for good.
-func (g *Group) halting() bool { return g.Ending || g.Final }
-
-// serves reports whether the group is at a level at which others may use it.
-func (g *Group) serves() bool { return Serves(g.Lines, g.Level) }
-
-// Serves reports whether a group with these lines offers its service at a level. A level without lines stops it.
-func Serves(lines []cltab.Line, level string) bool {
-	return level != StopLevel && level != TestLevel && slices.ContainsFunc(lines, func(l cltab.Line) bool {
-		return l.Levels.Has(level) && l.Mode != cltab.Off && !isCleanup(l)
-	})
-}
-
-// Awaits returns the group that this one waits for before it starts or stops, or "" if it is not waiting.
-func (g *Group) Awaits() string {
-	switch {
-	case !g.Held:
-		return ""
-	case g.serves():
-		return g.Order.First
-	}
-	return g.Order.Follower
-}
-
-// updateHeld clears Held if the group no longer has to wait for another group. It reports whether the group is still
-// held, and then also sets the state.
-func (g *Group) updateHeld() bool {
-	g.Held = g.Awaits() != ""
-	if !g.Held {
-		return false
-	}
-	g.State = Stopping
-	if g.serves() {
-		g.State = Waiting
-	}
-	return true
 }

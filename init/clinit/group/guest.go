@@ -73,7 +73,8 @@ func (g *Group) guestEnded(r *Run) {
 	}
 	g.Away = guest.Host(r.Check.Said)
 	if action == cltab.GuestMigrate {
-		g.Migration.Busy, r.Void = false, true
+		g.Migration.Busy = false
+		r.Void = true     // its line exists only during the migration
 		if g.Away == "" { // the guest is not on another host, so the migration has failed
 			g.Migration.Failure = cmp.Or(r.Check.Said, "its process was killed")
 		}
@@ -82,6 +83,7 @@ func (g *Group) guestEnded(r *Run) {
 
 // runsElsewhere describes a guest that the stop line has found on another host, or returns "".
 func (g *Group) runsElsewhere() string {
+	// During a halt, the group leaves this node anyway.
 	if g.Away == "" || g.serves() || g.Ending {
 		return ""
 	}

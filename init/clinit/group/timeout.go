@@ -146,7 +146,11 @@ func (g *Group) deadline(r *Run, limit time.Duration) time.Time {
 // timeout returns how long a wait or test line may take, or 0 for no limit. It is not stored in the run, because a
 // stop can become urgent while its line runs, and a new table replaces the run's line.
 func (g *Group) timeout(r *Run) time.Duration {
-	urgent := g.Strict || g.Ending || g.Back != ""
+	urgent := g.Strict // another node may wait for the stop
+	switch g.stage() {
+	case restarting, halting, clearing, haltFailed: // the next step of the group waits for it
+		urgent = true
+	}
 	if r.Line.Timeout == 0 && !g.serves() && urgent {
 		return defaultStopTimeout
 	}

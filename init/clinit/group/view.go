@@ -42,11 +42,11 @@ func (g *Group) View() View {
 	if g == nil || g.Over() {
 		return View{}
 	}
-	linesEnded := g.Final || g.State.Settled() && !g.Retrying
+	linesEnded := !g.stage().runsLines() || g.State.Settled() && !g.Retrying
 	return View{
 		Level:       g.Level,
 		Busy:        g.Level != "" && !g.State.Settled(),
-		Ending:      g.Ending || g.Final,
+		Ending:      g.stage().stopsForGood(),
 		Held:        g.Held,
 		Broken:      g.Broken(),
 		Ill:         g.Ill(),

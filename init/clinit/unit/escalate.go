@@ -42,18 +42,10 @@ type action struct {
 }
 
 // escalation decides the next steps in stopping a unit and the units that stop with it. It does no I/O, and
-// belongs to the goroutine of its run. Its times are on the monotonic clock, and 0 means never.
+// belongs to the goroutine of its run. Its times are on the monotonic clock.
 type escalation struct {
 	limit time.Duration // the timeout for units that have no finite TimeoutStopSec
 	units map[string]*progress
-}
-
-// progress records the steps taken to stop one unit.
-type progress struct {
-	requests                                 int           // the number of stop requests so far
-	requested, expedited, terminated, killed time.Duration // when each step was last taken; 0 if never
-	waiting                                  time.Duration // since when its job has waited only for units outside this stop
-	lingering                                time.Duration // since when it has been inactive and has still had processes
 }
 
 // newEscalation begins the stop of a line's unit.
@@ -79,7 +71,14 @@ func (e *escalation) next(units []state, jobs map[string]bool, now time.Duration
 			stuck = false
 			continue
 		}
-		if step, due := p.next(s, jobs[s.name], busy || early, cmp.Or(s.timeout, e.limit), now); due {
+		job := noJob
+		if jobs[s.name] {
+			job = jobWaitsOutside
+			if busy || early {
+				job = jobWaitsInside
+			}
+		}
+		if step, due := p.next(s, job, cmp.Or(s.timeout, e.limit), now); due {
 			actions = append(actions, action{step, s})
 			expedited = expedited || step == expedite
 		}
@@ -138,63 +137,6 @@ func (e *escalation) mayStop(units []state, i int, now time.Duration) bool {
 		stopsFirst := other.running() && hasType(other.name, "service") && other.after(units[i].name)
 		return stopsFirst && !e.units[other.name].exhausted(now)
 	})
-}
-
-// exhausted reports whether the unit has outlived the last step.
-func (p *progress) exhausted(now time.Duration) bool {
-	last := cmp.Or(p.killed, p.lingering)
-	return last != 0 && now-last > stuckAfter
-}
-
-// next returns the step that is due for a unit, and false if none is due. It records that step as taken.
-//
-// job says that the unit has a stop job, and busy that this job has to wait for another of the units. limit is the
-// unit's stop timeout. The order of the cases is the order of the escalation.
-func (p *progress) next(s state, job, busy bool, limit, now time.Duration) (step, bool) {
-	if s.running() || s.hasJob {
-		p.lingering = 0
-	}
-	switch {
-	case !s.running() && !s.hasJob:
-		// Its KillMode leaves these processes alone, or SIGKILL has not ended them.
-		p.lingering = cmp.Or(p.lingering, now)
-	case s.active == "deactivating":
-		if s.timeout != 0 {
-			// Systemd enforces this timeout, but a service can keep asking for more time.
-			limit += defaultStopTimeout
-		}
-		// Kill once for each state that the unit enters, because ExecStopPost= can hang too.
-		if now-s.changed > limit && p.killed <= s.changed {
-			p.killed = now
-			return kill, true
-		}
-	case p.killed != 0:
-		// No step is left.
-	case job && p.expedited == 0:
-		// The job is queued. Time in which it waits for another of the units does not count.
-		if busy || p.waiting == 0 {
-			p.waiting = now
-		}
-		if now-p.waiting > limit {
-			p.expedited = now
-			return expedite, true
-		}
-	case job && now-p.expedited <= stuckAfter:
-		// Give the expedited job time to begin.
-	case !job && p.requests > 0 && now-p.requested < retryInterval:
-		// It is too early to repeat the request.
-	case !job && p.requests < maxStopRequests:
-		p.requests, p.requested = p.requests+1, now
-		return request, true
-	case p.terminated == 0 && s.cgroup != "":
-		// Systemd has not acted on the requests. A unit without a cgroup has no processes to signal.
-		p.terminated = now
-		return terminate, true
-	case now-p.terminated > limit || s.cgroup == "":
-		p.killed = now
-		return kill, true
-	}
-	return request, false
 }
 
 // stopJobs returns which of the units have a stop job.
