@@ -15,11 +15,8 @@ import (
 	"github.com/o2cb-go/o2cb/internal/patience"
 	"github.com/o2cb-go/o2cb/internal/spare"
 	"github.com/o2cb-go/o2cb/libo2cb"
-	"github.com/o2cb-go/o2cb/libo2cb/beat"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/heartbeat"
-	"github.com/o2cb-go/o2cb/libo2cb/stack"
-	"github.com/o2cb-go/o2cb/libo2cb/usage"
 	"github.com/o2cb-go/o2cb/libo2dlm"
 )
 
@@ -44,8 +41,6 @@ type regionUse struct {
 	unsaved bool // the last write of the record has failed
 
 	shared []string // the running regions in which this daemon has seen another node
-
-	warn func(message string) // gets the warnings of leaving idle lock domains, as the stop of the last region does
 }
 
 // loadRegionUse reads the record that an earlier daemon has left since the last boot. Without one, no region is in
@@ -67,7 +62,7 @@ func (m *Member) useRegions(ctx context.Context) {
 	if m.regions.path == "" {
 		return
 	}
-	c, err := readKernelCluster()
+	c, err := m.kernel.readCluster()
 	if err != nil && !errors.Is(err, os.ErrNotExist) { // a node or a region may just have been removed
 		m.failures.Report(m.Log.Warnf, "cannot read the cluster, so its nodes and disks are not watched", err)
 	}
@@ -77,12 +72,12 @@ func (m *Member) useRegions(ctx context.Context) {
 	live := m.readLiveNodes(c)
 	m.regions.shared = live.shared(c, m.regions.shared)
 	private := live.private(c, m.regions.Used, m.regions.shared)
-	if err := m.regions.use(ctx, c, slices.Concat(private, inTransition(c, m.regions.Used))); err != nil && ctx.Err() == nil {
+	if err := m.regions.use(ctx, m.kernel, c, slices.Concat(private, inTransition(c, m.regions.Used))); err != nil && ctx.Err() == nil {
 		m.failures.Report(m.Log.Warnf,
 			"cannot keep the heartbeat running for clinit, so unmounting the last volume may stop the cluster groups on this node", err)
 	}
 	for _, name := range private {
-		if err := m.regions.releaseOne(ctx, name); err != nil && ctx.Err() == nil {
+		if err := m.regions.releaseOne(ctx, m.kernel, name); err != nil && ctx.Err() == nil {
 			m.failures.Report(m.Log.Warnf, "a heartbeat may keep running after its umount", err)
 		}
 	}
@@ -108,7 +103,7 @@ func inTransition(c *cluster.Cluster, used []string) (regions []string) {
 func (m *Member) awaitRegions(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, regionTimeout)
 	defer cancel()
-	for c := KernelCluster(); c != nil && len(inTransition(c, m.regions.Used)) > 0; c = KernelCluster() {
+	for c := m.kernelCluster(); c != nil && len(inTransition(c, m.regions.Used)) > 0; c = m.kernelCluster() {
 		if patience.Sleep(ctx, regionTimeout/50) != nil {
 			return
 		}
@@ -116,14 +111,14 @@ func (m *Member) awaitRegions(ctx context.Context) {
 }
 
 // ReleaseRegions ends this node's use of the heartbeat regions. A region without another user stops.
-func (m *Member) ReleaseRegions(ctx context.Context) error { return m.regions.release(ctx) }
+func (m *Member) ReleaseRegions(ctx context.Context) error { return m.regions.release(ctx, m.kernel) }
 
 // regionTimeout limits the time to begin or end the use of a running region.
 const regionTimeout = 10 * time.Second
 
 // use makes this daemon a user of the running regions of c, apart from those in except. It forgets the regions that
 // have stopped.
-func (u *regionUse) use(ctx context.Context, c *cluster.Cluster, except []string) error {
+func (u *regionUse) use(ctx context.Context, k kernel, c *cluster.Cluster, except []string) error {
 	used := slices.DeleteFunc(slices.Clone(u.Used), func(name string) bool { return c.Region(name) == nil })
 	var errs error
 	for _, r := range c.Regions {
@@ -131,10 +126,7 @@ func (u *regionUse) use(ctx context.Context, c *cluster.Cluster, except []string
 			continue
 		}
 		ctx, cancel := context.WithTimeout(ctx, regionTimeout)
-		device, err := beat.DevicePath("/", r.Device)
-		if err == nil {
-			_, err = libo2cb.New(libo2cb.Options{}).StartHeartbeat(ctx, device, nil)
-		}
+		err := k.startHeartbeat(ctx, r.Device)
 		cancel()
 		if err != nil {
 			errs = errors.Join(errs, err)
@@ -178,7 +170,7 @@ func (u *regionUse) write() error {
 }
 
 // releaseOne ends the use of a region, if it is used.
-func (u *regionUse) releaseOne(ctx context.Context, name string) error {
+func (u *regionUse) releaseOne(ctx context.Context, k kernel, name string) error {
 	i := slices.Index(u.Used, name)
 	if i < 0 {
 		return nil
@@ -189,7 +181,7 @@ func (u *regionUse) releaseOne(ctx context.Context, name string) error {
 	used := u.Used
 	err := u.save(slices.Concat(used[:i], used[i+1:]), u.Lost)
 	if err == nil {
-		_, _, err = libo2cb.New(libo2cb.Options{WarnOfHandOver: u.warn}).StopHeartbeat(ctx, name)
+		_, _, err = k.heartbeats().StopHeartbeat(ctx, name)
 	}
 	if err != nil {
 		return errors.Join(err, u.save(used, u.Lost))
@@ -198,9 +190,9 @@ func (u *regionUse) releaseOne(ctx context.Context, name string) error {
 }
 
 // release ends the use of all regions. If a lock still needs one, the process o2cb-kept repeats its stop.
-func (u *regionUse) release(ctx context.Context) error {
+func (u *regionUse) release(ctx context.Context, k kernel) error {
 	return u.releaseEach(func(name string) error {
-		return libo2cb.New(libo2cb.Options{WarnOfHandOver: u.warn}).ReleaseHeartbeat(ctx, name)
+		return k.heartbeats().ReleaseHeartbeat(ctx, name)
 	})
 }
 
@@ -249,7 +241,7 @@ func (u *regionUse) releaseEach(release func(name string) error) (errs error) {
 // it was joined has stopped: this node would be alone in it, and acquire every group. In that case join first kills
 // the cluster groups and leaves the old domain.
 func (m *Member) join(ctx context.Context) (*libo2dlm.Domain, error) {
-	c := KernelCluster()
+	c := m.kernelCluster()
 	if m.regions.path == "" || c == nil || c.Mode() == cluster.GlobalHeartbeat {
 		return m.joinUnlessUnsafe(ctx)
 	}
@@ -264,7 +256,7 @@ func (m *Member) join(ctx context.Context) (*libo2dlm.Domain, error) {
 	// Leave an old domain that was joined under a lost or an unrecorded heartbeat. That is safe only when no cluster
 	// group is left on this node. Vacate reports that, and first kills the groups if the heartbeat was lost.
 	if (m.regions.Lost || len(m.regions.Used) == 0) && m.Vacate(m.regions.Lost) {
-		if _, err := usage.New("/", stack.New("/", m.Log)).Leave(ctx, []string{owner.DomainName}); err != nil {
+		if err := m.kernel.leaveDomain(ctx); err != nil {
 			return nil, fmt.Errorf("the heartbeat has stopped while the lock domain %s was open, and this node cannot leave the domain: reboot the node (%w)",
 				owner.DomainName, err)
 		}
@@ -280,8 +272,8 @@ func (m *Member) join(ctx context.Context) (*libo2dlm.Domain, error) {
 		domain, err = m.Join(ctx)
 	}
 	// A daemon that cannot join must use no region; see the top of this file.
-	if err != nil && ctx.Err() == nil && !m.nodeIsInDomain() {
-		err = errors.Join(err, m.regions.releaseAfterFailedJoin(ctx, libo2cb.New(libo2cb.Options{WarnOfHandOver: m.regions.warn})))
+	if err != nil && ctx.Err() == nil && !m.kernel.isInDomain() {
+		err = errors.Join(err, m.regions.releaseAfterFailedJoin(ctx, m.kernel.heartbeats()))
 	}
 	return domain, err
 }

@@ -166,7 +166,7 @@ func TestWhichRegionsAreUsed(t *testing.T) {
 		if err := use.save(test.used, false); err != nil {
 			t.Fatal(err)
 		}
-		err := use.use(t.Context(), &cluster.Cluster{Regions: []cluster.Region{{Name: "a", Device: test.device}}}, test.except)
+		err := use.use(t.Context(), &realKernel{}, &cluster.Cluster{Regions: []cluster.Region{{Name: "a", Device: test.device}}}, test.except)
 		if got := loadRegionUse(use.path).Used; !slices.Equal(got, test.want) || (err != nil) != test.attempt {
 			t.Errorf("%s: the record has %q, want %q; %v", test.name, got, test.want, err)
 		}
@@ -176,7 +176,7 @@ func TestWhichRegionsAreUsed(t *testing.T) {
 // The only reference of a private region may be that of its mount.
 func TestUnusedRegionIsNotReleased(t *testing.T) {
 	use := &regionUse{Used: []string{"a"}}
-	if err := use.releaseOne(t.Context(), rand.Text()); err != nil || len(use.Used) != 1 {
+	if err := use.releaseOne(t.Context(), &realKernel{}, rand.Text()); err != nil || len(use.Used) != 1 {
 		t.Errorf("got %v, and the regions %q", err, use.Used)
 	}
 }

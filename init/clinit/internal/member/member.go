@@ -83,6 +83,7 @@ type Options struct {
 //   - view.Version has grown with every change of view.
 type Member struct {
 	Options
+	kernel        kernel
 	regions       *regionUse
 	names         names
 	pulseInterval time.Duration  // defaultPulseInterval, except in tests
@@ -90,9 +91,8 @@ type Member struct {
 	resigning     sync.WaitGroup // the calls of Resign that still run in the background
 	failures      errorlog.Filter
 
-	fences    fences        // see awaitFence
-	members   split.Members // the daemons that have answered before a join; see checkJoin
-	freshJoin atomic.Bool   // this node was outside the domain before the next session
+	fences    fences      // see awaitFence
+	freshJoin atomic.Bool // this node was outside the domain before the next session
 
 	mu     sync.Mutex
 	view   View
@@ -139,6 +139,7 @@ func (m *Member) newSession(ctx context.Context, domain *libo2dlm.Domain) *sessi
 func New(o Options) *Member {
 	m := &Member{
 		Options:       o,
+		kernel:        &realKernel{log: o.Log},
 		pulseInterval: defaultPulseInterval,
 		joinTried:     make(chan struct{}),
 		leases:        make(map[string]*heldLease),
@@ -150,7 +151,6 @@ func New(o Options) *Member {
 		m.names.host = hostName("/")
 	}
 	m.regions = loadRegionUse(o.RegionsFile)
-	m.regions.warn = func(message string) { m.Log.Warn(message) }
 	return m
 }
 

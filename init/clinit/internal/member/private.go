@@ -5,9 +5,7 @@ package member
 import (
 	"slices"
 
-	"github.com/o2cb-go/o2cb/internal/debugfs"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
-	"github.com/o2cb-go/o2cb/libo2cb/stack"
 )
 
 // A heartbeat region is shared if another node has been seen alive in it, and otherwise private. The daemon keeps
@@ -22,12 +20,7 @@ func (m *Member) readLiveNodes(c *cluster.Cluster) liveNodes {
 	if len(c.Regions) < 2 {
 		return nil
 	}
-	mount, _ := stack.New("/", m.Log).DebugFS()
-	live := liveNodes{}
-	for _, r := range c.Regions {
-		live[r.Name] = debugfs.Nodes(mount, "o2hb/"+r.Name+"/livenodes")
-	}
-	return live
+	return m.kernel.liveNodes(c)
 }
 
 // shared returns the running regions in which another node is alive, or that were shared before. A node leaves its regions

@@ -66,7 +66,7 @@ func TestLostDomain(t *testing.T) {
 	}
 }
 
-// The next daemon inherits the regions. If they were marked as lost, it would kill the groups.
+// The next daemon inherits the regions. If they were recorded as lost, it would kill the groups.
 func TestExitKeepsRegions(t *testing.T) {
 	c := newCluster(t, "a")
 	ctx, exit := context.WithCancel(t.Context())

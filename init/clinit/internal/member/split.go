@@ -5,16 +5,12 @@ package member
 import (
 	"context"
 	"errors"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/o2cb-go/o2cb/init/clinit/group"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/split"
-	"github.com/o2cb-go/o2cb/init/clinit/owner"
 	"github.com/o2cb-go/o2cb/internal/patience"
-	"github.com/o2cb-go/o2cb/libo2cb/stack"
 	"github.com/o2cb-go/o2cb/libo2dlm"
 )
 
@@ -32,24 +28,14 @@ func (m *Member) joinUnlessUnsafe(ctx context.Context) (*libo2dlm.Domain, error)
 // checkJoin returns an error if a join could split the domain. A daemon that restarts never waits, because its node
 // has stayed in the domain.
 func (m *Member) checkJoin(ctx context.Context) error {
-	if m.RegionsFile == "" || m.Network == nil || m.nodeIsInDomain() {
+	if m.RegionsFile == "" || m.Network == nil || m.kernel.isInDomain() {
 		return nil
 	}
 	m.freshJoin.Store(true)
-	if c := KernelCluster(); c != nil {
-		return m.members.CheckJoin(ctx, c, m.Network, m.Node)
+	if c := m.kernelCluster(); c != nil {
+		return m.kernel.checkConnections(ctx, c, m.Network, m.Node)
 	}
 	return nil
-}
-
-// nodeIsInDomain reports whether this node's kernel has joined clinit's lock domain. A node stays in the domain when
-// its daemon exits.
-func (m *Member) nodeIsInDomain() bool {
-	mount, err := stack.New("/", m.Log).DLMFS()
-	if err == nil {
-		_, err = os.Stat(filepath.Join(mount, owner.DomainName))
-	}
-	return err == nil
 }
 
 // watchForSplit keeps View.Split up to date until the session ends. It returns after the first check, so that a daemon
