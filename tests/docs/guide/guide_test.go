@@ -72,21 +72,24 @@ cd /root
 // TestPages types the pages into nodes without a cluster. A page that continues another one is
 // typed after it, into the same nodes.
 func TestPages(t *testing.T) {
-	t.Run("guide, replace", func(t *testing.T) { typePages(t, 2, setupWithInit, "docs/troubleshooting.md", "docs/replace.md") })
+	t.Run("guide, replace", func(t *testing.T) {
+		typePages(t, 2, setupWithInit, "docs/troubleshooting.md", "docs/replace.md")
+	})
 	t.Run("guide, operate", func(t *testing.T) { typePages(t, 3, "docs/guide.md", scriptingPage, "docs/operate.md") })
 }
 
 // typePages types every block on the nodes that its page names, on all of them at the same time. It
 // replaces the names and addresses of the page by those of the lab.
 func typePages(t *testing.T, nodes int, pages ...string) {
-	c := lab.Start(t, lab.Nodes(nodes), lab.Disk("data", "192M"), lab.Disk("larger", "256M"), lab.BootLimit(patience), lab.RunLimit(patience))
+	c := lab.Start(t, lab.Nodes(nodes), lab.Disk("data", "192M"), lab.Disk("larger", "256M"), lab.Disk("snapshot", "192M"),
+		lab.BootLimit(patience), lab.RunLimit(patience))
 	if slices.Contains(pages, setupWithInit) {
 		allowLogin(c)
 	}
 	for _, n := range c.Nodes() {
 		prepareApt(t, n)
 	}
-	names := []string{"/dev/sdb1", c.Disk(0),
+	names := []string{"/dev/sdb1", c.Disk(0), "/dev/sde1", c.Disk(2),
 		// This file system is smaller than its disk, so that it can grow.
 		"-L data2 /dev/sdc1", "-L data2 -b 4K " + c.Disk(1) + " 49152", "/dev/sdc1", c.Disk(1)}
 	for i, n := range c.Nodes() {
@@ -98,6 +101,9 @@ func typePages(t *testing.T, nodes int, pages ...string) {
 			continue
 		}
 		for _, b := range blocks(t, page) {
+			if page == "docs/operate.md" {
+				prepareBackupStep(c, b)
+			}
 			replaces := page == "docs/operate.md" && strings.Contains(b.Text, "\nmount /srv/data\n")
 			if replaces { // people name a disk in several ways; tests/packaging/boot has the UUID that init writes
 				c.Node(1).MustShell("sed -i 's|^LABEL=data /srv/data |" + c.Disk(0) + "\t/srv/data/\t|' /etc/fstab && grep ^/dev.*/srv/data/ /etc/fstab")
@@ -105,6 +111,12 @@ func typePages(t *testing.T, nodes int, pages ...string) {
 			run(t, page, b, strings.NewReplacer(names...).Replace(b.Text), places(c, b.Where))
 			if replaces {
 				checkReplaced(t, c)
+			}
+			if page == "docs/operate.md" {
+				checkBackupStep(c, b)
+			}
+			if strings.Contains(b.Text, "tunefs.ocfs2 -N 10") {
+				c.Node(1).MustShell("test $(tunefs.ocfs2 -Q %N " + c.Disk(1) + ") = 10")
 			}
 		}
 	}
@@ -153,7 +165,7 @@ func places(c *lab.Cluster, where string) [][]*lab.Node {
 		return [][]*lab.Node{{c.Node(0)}}
 	case "on beta", "on any node":
 		return [][]*lab.Node{{c.Node(1)}}
-	case "on gamma":
+	case "on gamma", "on delta": // the third node is outside the cluster when a page names delta
 		return [][]*lab.Node{{c.Node(2)}}
 	case "on one node after the other":
 		return [][]*lab.Node{{c.Node(0)}, {c.Node(1)}}
