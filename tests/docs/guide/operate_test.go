@@ -159,7 +159,7 @@ func (o operator) surviveMachine() {
 func (o operator) addressCommands() []string {
 	o.Helper()
 	page := booted.Read(o.T, "docs/scripting.md", nil, "gamma", "beta", "192.0.2.13", newAddress)
-	block := page.Text(page.Blocks[page.Index(o.T, "o2cb_ctl apply")])
+	block := page.Text(page.Blocks[page.Index(o.T, "o2cb_ctl plan")])
 	edit, apply, _ := strings.Cut(block, "\n")
 	return []string{edit, apply}
 }

@@ -29,6 +29,7 @@ func typeScripting(t *testing.T, c *lab.Cluster, names *strings.Replacer) {
 	s.addNode()
 	s.changeAddress()
 	s.removeNode()
+	s.importTwice()
 	if len(s.left) > 0 {
 		t.Errorf("%s:%d: no test types this block", scriptingPage, s.left[0].Line)
 	}
@@ -87,28 +88,27 @@ func (s *scripter) becomeHealthy() {
 }
 
 func (s *scripter) addNode() {
-	const add = "/root/add-node web gamma 3 192.0.2.3"
-	s.next("cat > /root/add-node")
+	const add = "o2cb_ctl -C -i -n gamma -t node -a cluster=web -a number=3 -a ip_address=192.0.2.3 -a ip_port=7777"
 	s.next("tunefs.ocfs2")
 
 	s.Log("another node has the number, the address or the name")
-	s.changesNothing("/root/add-node web gamma 2 192.0.2.3", 239)
-	s.changesNothing("/root/add-node web gamma 3 192.0.2.2", 239)
-	s.changesNothing("/root/add-node web beta 3 192.0.2.3", 239)
+	s.changesNothing(strings.Replace(add, "number=3", "number=2", 1), 239)
+	s.changesNothing(strings.Replace(add, "192.0.2.3", "192.0.2.2", 1), 239)
+	s.changesNothing(strings.Replace(add, "gamma", "beta", 1), 239)
 
 	s.Log("only the file has the node")
-	s.alpha.MustShell(s.names.Replace("o2cb_ctl -C -n gamma -t node -a cluster=web -a number=3 -a ip_address=192.0.2.3 -a ip_port=7777"))
+	s.alpha.MustShell(s.names.Replace(strings.Replace(add, " -i ", " ", 1)))
 	s.changesNothing(add, 239)
 	s.changesNothing("o2cb_ctl plan", 2)
 	s.alpha.MustRun("o2cb_ctl", "apply", "--yes")
-	s.changesNothing(add, 0)
+	s.changesNothing("o2cb_ctl plan", 0)
 
 	s.Log("only the kernel has the node, so the next block adds it to alpha's file, and to the file and the kernel of beta")
 	s.alpha.MustShell(s.names.Replace("o2cb_ctl -D -n gamma -t node"))
 	s.changesNothing("o2cb_ctl -D -u -n gamma -t node", 254)
 	s.changesNothing("o2cb_ctl plan", 2)
-	s.typeBlock(s.next(add))
-	s.changesNothing(add, 0)
+	s.next(add)
+	s.changesNothing(add, 239)
 
 	s.next("apt install")
 	if r := s.gamma.Shell("o2cb_ctl -C -i -n other -t node -a cluster=web -a number=9 -a ip_address=192.0.2.99 -a ip_port=7777"); r.Status != 251 {
@@ -117,6 +117,7 @@ func (s *scripter) addNode() {
 	s.gamma.WriteFile("/etc/default/o2cb", s.alpha.Pull("/etc/default/o2cb"), 0o644)
 	s.next("service o2cb start")
 	s.joined(s.gamma.Addr())
+	s.next("status --check")
 	s.becomeHealthy()
 
 	s.Log("the node and the cluster are in use")
@@ -126,7 +127,7 @@ func (s *scripter) addNode() {
 
 	s.Log("the kernel has other values than the file")
 	s.alpha.MustShell(s.names.Replace("o2cb_ctl -H -n gamma -t node -a number=4"))
-	s.changesNothing("/root/add-node web gamma 4 192.0.2.3", 239)
+	s.changesNothing(strings.Replace(add, "number=3", "number=4", 1), 239)
 	s.changesNothing("o2cb_ctl apply --yes", 1)
 	s.alpha.MustShell(s.names.Replace("o2cb_ctl -H -n gamma -t node -a number=3"))
 }
@@ -145,9 +146,38 @@ func (s *scripter) changeAddress() {
 
 func (s *scripter) removeNode() {
 	s.next("--enabled=false")
-	s.typeBlock(s.next("o2cb_ctl -D -u"))
+	s.next("o2cb_ctl -D -u")
+	s.changesNothing("o2cb_ctl -D -u -n gamma -t node", 254)
+	s.removed()
+}
+
+// removed checks that the two nodes have forgotten gamma, and have kept the volume.
+func (s *scripter) removed() {
+	s.Helper()
 	for _, n := range s.cluster.Nodes()[:2] {
 		n.MustShell(s.names.Replace("mountpoint /srv/data && ! grep gamma /etc/ocfs2/cluster.conf && test ! -e /sys/kernel/config/cluster/web/node/gamma"))
 	}
 	s.becomeHealthy()
+}
+
+// importTwice adds gamma to the lists with import and apply, and removes it with the same line.
+func (s *scripter) importTwice() {
+	b := s.next("o2cb_ctl import --replace")
+	_, line, _ := strings.Cut(b.Text, "\nEND\n")
+	line = "cd /root && " + strings.TrimSpace(line)
+	for _, n := range s.cluster.Nodes()[:2] {
+		n.MustShell(s.names.Replace("grep -x 192.0.2.3 /sys/kernel/config/cluster/web/node/gamma/ipv4_address"))
+	}
+	s.changesNothing(line, 0)
+	s.alpha.MustShell("(" + line + `) | jq -es '.[0].changed == false and .[1].online and .[1].steps == null'`)
+
+	s.Log("a new node needs only import")
+	s.gamma.WriteFile("/root/nodes.json", s.alpha.Pull("/root/nodes.json"), 0o644)
+	onlyImport, _, _ := strings.Cut(line, " && o2cb_ctl apply")
+	s.gamma.MustShell("rm /etc/ocfs2/cluster.conf && " + onlyImport + " && o2cb_ctl check && test ! -e /sys/kernel/config/cluster/web")
+
+	for _, n := range s.cluster.Nodes()[:2] {
+		n.MustShell("o2cb_ctl export --json | jq 'del(.clusters[0].nodes[2])' >/root/nodes.json && " + line)
+	}
+	s.removed()
 }
