@@ -73,7 +73,7 @@ cd /root
 // typed after it, into the same nodes.
 func TestPages(t *testing.T) {
 	t.Run("guide, replace", func(t *testing.T) {
-		typePages(t, 2, setupWithInit, "docs/troubleshooting.md", "docs/replace.md")
+		typePages(t, 2, setupWithInit, locksPage, "docs/troubleshooting.md", "docs/replace.md")
 	})
 	t.Run("guide, operate", func(t *testing.T) { typePages(t, 3, "docs/guide.md", scriptingPage, "docs/operate.md") })
 }
@@ -98,6 +98,10 @@ func typePages(t *testing.T, nodes int, pages ...string) {
 	for _, page := range pages {
 		if page == scriptingPage {
 			typeScripting(t, c, strings.NewReplacer(names...))
+			continue
+		}
+		if page == locksPage {
+			runJobQueue(t, c)
 			continue
 		}
 		for _, b := range blocks(t, page) {

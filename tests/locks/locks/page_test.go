@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/o2cb-go/o2cb/tests/docs/guide"
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
 	"github.com/o2cb-go/o2cb/tests/harness/repo"
 	"github.com/o2cb-go/o2cb/tests/harness/rig"
@@ -56,6 +57,21 @@ func buildAsPageSays(t *testing.T, source string) string {
 	return filepath.Join(cmd.Dir, "shop", "shop")
 }
 
+// submitJob types the commands that fill the page's queue, and returns the folder that stands for the volume.
+func submitJob(t *testing.T) string {
+	t.Helper()
+	lines, err := guide.Section(page, "A job queue")
+	if err != nil {
+		t.Fatal(err)
+	}
+	volume := t.TempDir()
+	script := strings.ReplaceAll(strings.Join(lines, "\n"), "/srv/data", volume)
+	if out, err := exec.CommandContext(t.Context(), "sh", "-ec", script).CombinedOutput(); err != nil {
+		t.Fatalf("%s: %v: %s", script, err, out)
+	}
+	return volume
+}
+
 // The programs of the page print what it says, and end when they are told to.
 func TestPagePrograms(t *testing.T) {
 	for i, b := range blocks(t, "go") {
@@ -65,6 +81,9 @@ func TestPagePrograms(t *testing.T) {
 			source := strings.Replace(b[0], `"shop", nil`, `"shop", `+plain, 1)
 			if source == b[0] {
 				t.Fatal("it joins no domain called shop")
+			}
+			if strings.Contains(source, "/srv/data/jobs") {
+				source = strings.ReplaceAll(source, "/srv/data", submitJob(t))
 			}
 			cmd := exec.CommandContext(t.Context(), buildAsPageSays(t, source))
 			var said lockedBuffer
