@@ -20,8 +20,11 @@ import (
 func TestMain(m *testing.M) { lab.Main(m, nil) }
 
 func TestBlocks(t *testing.T) {
-	blocks, err := Blocks("On alpha:\n\n```sh\none\n```\n\nOn every\nOn every node:\n```sh\ntwo\nthree\n```\n")
-	want := []Block{{4, "on alpha", "one\n"}, {10, "on every node", "two\nthree\n"}}
+	blocks, err := Blocks("On alpha:\n\n```sh\none\n```\n## Next\nOn every\nOn every node:\n```sh\ntwo\nthree\n```\n")
+	want := []Block{
+		{Line: 4, Where: "on alpha", Text: "one\n"},
+		{Line: 10, Heading: "Next", Where: "on every node", Text: "two\nthree\n"},
+	}
 	if err != nil || len(blocks) != 2 || blocks[0] != want[0] || blocks[1] != want[1] {
 		t.Errorf("got %v and %v, want %v", blocks, err, want)
 	}
@@ -78,6 +81,10 @@ func TestPages(t *testing.T) {
 	t.Run("guide, operate", func(t *testing.T) { typePages(t, 3, "docs/guide.md", scriptingPage, "docs/operate.md") })
 }
 
+// slowSections of docs/operate.md are typed only by "make soak", because they unmount the volume on all nodes, and a
+// restore waits for the dead time. In CI, docs/scripting.md stops and starts a node, and "A snapshot" mounts a copy.
+var slowSections = []string{"Restore the whole volume", "Add slots"}
+
 // typePages types every block on the nodes that its page names, on all of them at the same time. It
 // replaces the names and addresses of the page by those of the lab.
 func typePages(t *testing.T, nodes int, pages ...string) {
@@ -106,6 +113,9 @@ func typePages(t *testing.T, nodes int, pages ...string) {
 		}
 		for _, b := range blocks(t, page) {
 			if page == "docs/operate.md" {
+				if !rig.Soaking() && slices.Contains(slowSections, b.Heading) {
+					continue
+				}
 				prepareBackupStep(c, b)
 			}
 			replaces := page == "docs/operate.md" && strings.Contains(b.Text, "\nmount /srv/data\n")
