@@ -122,15 +122,23 @@ func (m *Manager) regionToStop(target string) (string, error) {
 	if device == "" {
 		return region, err
 	}
+	if other := m.otherRegionOn(blockdev.ByPath(device).Number(), region); other != "" {
+		return other, nil
+	}
+	return region, err
+}
+
+// otherRegionOn returns the first region that runs on the device with a number such as "8:1". It returns "" if there is
+// none, or if the given region runs there.
+func (m *Manager) otherRegionOn(number, region string) string {
 	running, _ := m.Heartbeats() // the stop reports such an error
-	number := blockdev.ByPath(device).Number()
 	onDevice := slices.DeleteFunc(running, func(h Heartbeat) bool {
 		return number == "" || h.Device == "" || blockdev.ByName(m.root, h.Device).Number() != number
 	})
 	if len(onDevice) == 0 || slices.ContainsFunc(onDevice, func(h Heartbeat) bool { return h.Region == region }) {
-		return region, err
+		return ""
 	}
-	return onDevice[0].Region, nil
+	return onDevice[0].Region
 }
 
 // Heartbeats returns the running regions and the number of users of each. The list is empty if

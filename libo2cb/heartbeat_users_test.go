@@ -157,3 +157,35 @@ func TestEvictionStopsHeartbeat(t *testing.T) {
 		}
 	}
 }
+
+// After mkfs on a disk whose heartbeat still runs, a stop by device must find that heartbeat, and never that of another disk.
+func TestOtherRegionOn(t *testing.T) {
+	const regions = "sys/kernel/config/cluster/web/heartbeat/"
+	files := onlineMachine() // R1 runs on sda1
+	files[regions+"R2/dev"] = "sda1\n"
+	files[regions+"R3/dev"] = "sdb1\n"
+	files["sys/class/block/sda1/dev"] = "8:1\n"
+	files["sys/class/block/sdb1/dev"] = "8:17\n"
+	m, _ := manager(t, files, Options{})
+	for _, test := range []struct{ number, onDisk, want string }{
+		{"8:17", "new", "R3"},
+		{"8:17", "R1", "R3"},
+		{"8:17", "R3", ""},
+		{"8:1", "R2", ""},
+		{"8:33", "new", ""},
+	} {
+		if got := m.otherRegionOn(test.number, test.onDisk); got != test.want {
+			t.Errorf("%+v: got %q", test, got)
+		}
+	}
+}
+
+func TestPreviewOfHeartbeatInGlobalMode(t *testing.T) {
+	m, _ := manager(t, globalMachine(), Options{})
+	d := &DryRun{m}
+	_, startErr := d.StartHeartbeat(t.Context(), "/dev/y")
+	_, stopErr := d.StopHeartbeat(t.Context(), regionA)
+	if !errors.Is(startErr, heartbeat.ErrGlobal) || !errors.Is(stopErr, heartbeat.ErrGlobal) {
+		t.Errorf("StartHeartbeat() = %v, StopHeartbeat() = %v", startErr, stopErr)
+	}
+}

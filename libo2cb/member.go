@@ -103,7 +103,7 @@ func notOnline(name string, have *cluster.Cluster) error {
 	return e
 }
 
-// withLocalSet returns n, marked when it is the node of this machine.
+// withLocalSet returns n, with Local set if it is the node of this machine.
 func (m *Manager) withLocalSet(n cluster.Node) (cluster.Node, error) {
 	n.Local = false
 	// Look for the local node in a cluster that has only n. If it is not found there, n is another machine.
