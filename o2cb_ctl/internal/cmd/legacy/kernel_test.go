@@ -65,6 +65,10 @@ func TestHeartbeatsOfCommands(t *testing.T) {
 		{mode: "global", line: "o2cb_ctl -H -t cluster -n web -a online=no", changed: map[string]string{"proc/self/mountinfo": ""}},
 		{mode: "global", line: "o2cb_ctl -H -t cluster -n web -a name=mail"},
 
+		{mode: "local", line: "o2cb_ctl -D -u -t cluster -n web", refusal: mounted},
+		{mode: "local", line: "o2cb_ctl -D -u -t node -n a -n b", refusal: "-u takes one -n"},
+		{mode: "local", line: "o2cb_ctl -D -u -t cluster", refusal: "requires an object"},
+
 		{mode: "global", line: "o2cb_ctl -D -t heartbeat -n " + region},
 		{mode: "global", line: "o2cb_ctl -D -u -t heartbeat -n " + region, refusal: mounted},
 		{mode: "local", line: "o2cb_ctl -C -t heartbeat -a cluster=web -n " + other},
