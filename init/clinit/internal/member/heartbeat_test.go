@@ -191,10 +191,10 @@ func TestFailedSaveIsRetried(t *testing.T) {
 	if use.save(nil, true) == nil {
 		t.Fatal("the record was written over a folder")
 	}
-	if err := use.use(t.Context(), &cluster.Cluster{}, nil); err != nil {
+	if err := use.use(t.Context(), &realKernel{}, &cluster.Cluster{}, nil); err != nil {
 		t.Errorf("the failure was returned again: %v", err)
 	}
-	if err := errors.Join(os.RemoveAll(path), use.use(t.Context(), &cluster.Cluster{}, nil)); err != nil {
+	if err := errors.Join(os.RemoveAll(path), use.use(t.Context(), &realKernel{}, &cluster.Cluster{}, nil)); err != nil {
 		t.Fatal(err)
 	}
 	if !loadRegionUse(path).Lost {
