@@ -198,7 +198,7 @@ func (b *Boot) checkImage(target string, r *disk) {
 }
 
 // Unrecorded returns the images that the guest writes on this host, and that its next boot would lack although no edit
-// of the definition has removed them. A keeper from before an upgrade records nothing.
+// of the definition has removed them. A holder from before an upgrade records nothing.
 func (b *Boot) Unrecorded(live guestlock.Live) (images []string) {
 	root, _ := guestlock.ParseElement(live.XML) // Live has parsed it
 	for _, d := range disksOf(b.host, root) {

@@ -3,7 +3,7 @@
 // Package guestdisk makes a libvirt guest boot from the disks that it last ran with. A snapshot, a block job or a
 // hot plug changes the disks of a running guest, but not the file that defines it.
 //
-// The guest's keeper calls [Follow], which writes the record .o2cb-guests/UUID/disks on each volume of the guest.
+// The guest's holder calls [Follow], which writes the record .o2cb-guests/UUID/disks on each volume of the guest.
 // [Resolve] merges a definition with that record. If the definition names an image that the guest has replaced, the
 // boot uses the replacement. An image that the record does not know is an edit by the administrator, and stays.
 // [Boot.Check] refuses the boot if the record may be stale, and [Accept] ends such a refusal.
@@ -11,7 +11,7 @@
 // The package uses these words:
 //
 //   - The definition is the XML from which the guest is started.
-//   - The keeper is the process that holds the guest's locks while its QEMU runs.
+//   - The holder is the process that holds the guest's locks while its QEMU runs.
 //   - A target is the name of a disk in the guest, such as vda. An image is the file or device with the disk's
 //     data.
 //   - An overlay is a qcow2 image that names another image as its backing file, as after a snapshot.
@@ -223,7 +223,7 @@ func (g *guest) restamp(busy, renew []string) {
 // Moment is a point in the life of a guest's QEMU.
 type Moment int
 
-// The moments at which a keeper records the disks.
+// The moments at which a holder records the disks.
 const (
 	Booted  Moment = iota // other disks than the recorded ones come from an edit of the definition
 	Running               // the disks may have changed by a snapshot, a block job or a hot plug
@@ -233,7 +233,7 @@ const (
 // maxUnused bounds the disks that the record keeps for their history.
 const maxUnused = 64
 
-// Follow records the disks of a guest on this host. Only the guest's keeper may call it, and not during a migration.
+// Follow records the disks of a guest on this host. Only the guest's holder may call it, and not during a migration.
 func Follow(h guestlock.Host, live guestlock.Live, at Moment) error {
 	g, err := open(h, live.XML)
 	if err != nil {

@@ -173,9 +173,9 @@ func (h Host) Live(name string) (Live, error) {
 	return live, nil
 }
 
-// KeeperJob is the name of the process that holds a guest's locks. It must not change, because
+// HolderJob is the name of the process that holds a guest's locks. It must not change, because
 // [Host.Enabled] recognizes a program with the hook by this text.
-const KeeperJob = "o2cb-guest keeper"
+const HolderJob = "o2cb-guest keeper"
 
 // Program returns the program that the hook's script runs, or "" if there is no script.
 func (h Host) Program() string {
@@ -214,7 +214,7 @@ func HasHook(program string) bool {
 		if err != nil {
 			return false
 		}
-		lastRead.file, lastRead.hasHook = file, bytes.Contains(code, []byte(KeeperJob))
+		lastRead.file, lastRead.hasHook = file, bytes.Contains(code, []byte(HolderJob))
 	}
 	return lastRead.hasHook
 }
