@@ -171,7 +171,8 @@ func (g *Group) stopUnwanted(now time.Time) bool {
 				r.Next = Gone
 			}
 		}
-		// A stop with Next == Clear holds up only the last step of a halt.
+		// The run is now being stopped. The new level waits for it, unless only its leftovers remain (Next is Clear).
+		// A drop and the last step of a halt wait for every run.
 		busy = busy || r.Next == Gone || stopsAll
 	}
 	return busy

@@ -14,10 +14,12 @@ type Order struct {
 	Runs     bool   `json:",omitempty"` // the guest runs although its group has not started, so a stop waits for Follower
 }
 
-// hold says whether a group's change of level waits for another group. Nothing starts or stops during a hold.
+// hold says whether a group's change of level waits for another group. During a hold, the runs of the old level
+// continue as before: they are respawned, checked and timed out.
 //
 //	notHeld   -> startHeld  the group enters a level that serves while its service is down, and Order.First is set
-//	notHeld   -> stopHeld   it enters any other level while its service is up, and Order.Follower is set
+//	notHeld   -> stopHeld   it enters any other level while its service is up, and Order.Follower is set;
+//	                        for StopLevel, Order.Runs also counts as up
 //	startHeld -> notHeld    Arrange clears Order.First
 //	stopHeld  -> notHeld    Arrange clears Order.Follower
 //

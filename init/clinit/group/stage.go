@@ -9,7 +9,8 @@ package group
 //   - Its hold (order.go): does its change of level wait for another group?
 //   - Its repair (resource.go): is it adding an address that has vanished?
 //
-// The fields behind them are stored, and the next daemon may be of another version. So a method derives each state.
+// State is stored, and advance sets it. Methods derive the other three from stored fields, which must keep their form
+// because the next daemon may be of another version.
 
 // stage says where a group is in its life.
 //

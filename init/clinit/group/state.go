@@ -27,14 +27,15 @@ const (
 	Configured State = "CONFIGURED" // no level has been requested yet
 	Waiting    State = "WAITING"    // this node has not joined the group's cluster, or another group must run first
 	Starting   State = "STARTING"   // lines of the level are being started
-	Checking   State = "CHECKING"   // a test line runs
-	Stopping   State = "STOPPING"   // lines that are not in the new level are being stopped
-	Stuck      State = "STUCK"      // a process survives SIGKILL because it waits for a device or a file server
-	Halting    State = "HALTING"    // the daemon is shutting down
+	Checking   State = "CHECKING"   // a test line runs, or a check has yet to pass for the first time
+	Stopping   State = "STOPPING"   // lines of other levels are being stopped, or another group must stop first
+	Stuck      State = "STUCK"      // a process or a unit cannot be stopped, or the halt of a strict group has failed
+	Halting    State = "HALTING"    // the group stops for good: the daemon exits, or the group leaves this node or the table
 	Done       State = "DONE"       // every line of the level has started
 	Passed     State = "PASSED"     // the level has only tests, and all have passed
-	Failed     State = "FAILED"     // a test or a check has failed, or a wait line of a cluster group
+	Failed     State = "FAILED"     // a test, a check or a required wait line has failed, or a failed stop is being retried
 )
 
-// Settled reports whether the state is stable: a group stays in it until an event occurs.
+// Settled reports whether the state is the result of a change of level. FAILED also counts while RetryStop runs the
+// stop lines again. View.StopOver says whether they have ended.
 func (s State) Settled() bool { return s == Done || s == Passed || s == Failed }

@@ -66,7 +66,8 @@ func (e *escalation) next(units []state, jobs map[string]bool, now time.Duration
 	for i, s := range units {
 		p, early := e.units[s.name], !e.mayStop(units, i, now) // early: another of the units has to stop first
 		awaitsTurn := s.active == "active" && !jobs[s.name] && early
-		// One job is expedited at a time, for the reason that unblock gives.
+		// A unit that awaits its turn takes no step, and uses up none of its requests. Only one job is expedited at a
+		// time, for the reason that unblock gives.
 		if awaitsTurn || jobs[s.name] && expedited {
 			stuck = false
 			continue

@@ -17,15 +17,18 @@ import "time"
 //	phaseExpedited  -> phaseIgnored     the job has not begun within stuckAfter
 //	phaseIgnored    -> phaseTerminated  at once (step terminate)
 //	phaseIgnored    -> phaseKilled      at once, if the unit has no cgroup (step kill)
-//	phaseTerminated -> phaseKilled      the unit has outlived its timeout (step kill)
+//	phaseTerminated -> phaseKilled      the unit has outlived its timeout, or no longer has a cgroup (step kill)
 //
 // Systemd can change the unit at any time:
 //
 //	any phase -> phaseDeactivating  it begins to stop the unit
-//	any phase -> phaseLingering     the unit becomes inactive, but keeps processes
+//	any phase -> phaseLingering     the unit is inactive and has no job, but keeps processes
 //
 // If the unit becomes active again, or gains or loses its job, the stop continues with the first step that applies and
-// has not been used up. A stop that succeeds has no phase, because the caller no longer lists the unit.
+// has not been used up. After any step kill, it continues in phaseKilled.
+//
+// No phase applies to an active unit without a job while another unit has to stop first (see escalation.next). A stop
+// that succeeds has no phase either, because the caller no longer lists the unit.
 type phase int
 
 const (
@@ -34,7 +37,7 @@ const (
 	phaseExpedited                 // its stop job no longer has to wait, and gets time to begin
 	phaseIgnored                   // systemd has not acted on the requests, so a signal is due
 	phaseTerminated                // it has got its KillSignal, and gets time to exit
-	phaseKilled                    // it has got SIGKILL, and no step is left
+	phaseKilled                    // no step is left; it has got SIGKILL, or without a cgroup only a warning is logged
 	phaseDeactivating              // systemd is stopping it; it gets SIGKILL if that takes too long
 	phaseLingering                 // its KillMode leaves processes alone, or SIGKILL has not ended them
 )
@@ -44,14 +47,15 @@ type stopJob int
 
 const (
 	noJob           stopJob = iota
-	jobWaitsInside          // for another unit of this stop
-	jobWaitsOutside         // only for units that are not part of this stop, if for any
+	jobWaitsInside          // another unit of this stop has to stop first, or systemd is stopping one of them
+	jobWaitsOutside         // no other unit of this stop can explain the wait
 )
 
 // never is the time of something that has not happened.
 const never time.Duration = 0
 
-// progress records the steps taken to stop one unit. Its times are on the monotonic clock.
+// progress records the steps that the escalation has taken to stop one unit. A SIGKILL that the caller of Stop requests
+// is no such step (see Manager.escalate). The times are on the monotonic clock.
 type progress struct {
 	requests int // the number of stop requests so far
 
@@ -106,7 +110,7 @@ func (p *progress) next(s state, job stopJob, limit, now time.Duration) (step, b
 	if phase != phaseLingering {
 		p.lingeringSince = never
 	}
-	hasProcesses := s.cgroup != ""
+	hasCgroup := s.cgroup != ""
 	switch phase {
 	case phaseRequesting:
 		if p.requests == 0 || now-p.requestedAt >= retryInterval {
@@ -121,12 +125,12 @@ func (p *progress) next(s state, job stopJob, limit, now time.Duration) (step, b
 			return p.take(expedite, now), true
 		}
 	case phaseIgnored:
-		if hasProcesses {
+		if hasCgroup {
 			return p.take(terminate, now), true
 		}
 		return p.take(kill, now), true
 	case phaseTerminated:
-		if now-p.terminatedAt > limit || !hasProcesses {
+		if now-p.terminatedAt > limit || !hasCgroup {
 			return p.take(kill, now), true
 		}
 	case phaseDeactivating:

@@ -13,9 +13,9 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
 )
 
-// This file judges a move, which is one kind of planned work (planned.go). The verdict follows from two states: what
-// the move puts at risk, and what is known about each possible destination. Neither is stored. Each call derives them
-// from the view, so a refused move can succeed a poll later.
+// This file judges a move, which is one kind of planned work (planned.go). Apart from the general refusals that MayMove
+// lists, the verdict follows from two states: what the move puts at risk, and what is known about each possible
+// destination. Neither is stored. Each call derives them from the view, so a refused move can succeed a poll later.
 
 // moveRisk says what a move of a group puts at risk.
 type moveRisk int
@@ -23,8 +23,8 @@ type moveRisk int
 const (
 	// nothingMoves: the group is not to run, or is on the named node already. The move is allowed.
 	nothingMoves moveRisk = iota
-	// nothingToLose: the group does not work, or is a guest, which keeps running if its live migration fails. The move
-	// is refused only if it is certain to fail.
+	// nothingToLose: the group does not work, or is a guest that migrates live, and so keeps running if that fails. A
+	// frozen guest does not migrate. The move is refused only if it is certain to fail.
 	nothingToLose
 	// serviceStops: a working service stops before another node starts it. The move is refused unless a destination is
 	// known to be willing to try.
@@ -50,12 +50,13 @@ func (p *Placement) riskOfMove(name, node string) moveRisk {
 //	nodeUnchecked  -> nodeChecked     its report has the result of its standby checks
 //	any state      -> nodeAbsent      its daemon leaves
 //
-// A present node is nodeDrained from a drain until the undrain, and nodeHung while its pulse shows a hang.
+// A present node is nodeDrained from a drain until the undrain, and nodeHung while its pulse shows a hang. A node that
+// the command names is never nodeDrained, because the member refuses that move itself.
 type nodeState int
 
 const (
 	nodeAbsent     nodeState = iota // its daemon is not in the cluster
-	nodeDrained                     // it is to run no cluster group
+	nodeDrained                     // it is to run no cluster group, and the command does not name it
 	nodeHung                        // its daemon is stopped or hangs
 	nodeUnreported                  // it has published no report, so it may have refusals that are not known
 	nodeUnchecked                   // its report may still lack obstacles
@@ -96,10 +97,12 @@ func (p *Placement) destinations(name, named string) (all []destination) {
 	return all
 }
 
-// MayMove refuses a move that the table forbids, or that would stop a working group which the other node would not
-// start. An empty node is any other one.
+// MayMove returns why a group must not move to a node, or nil. An empty node is any other one. It refuses a move:
 //
-// One possible destination is enough. Otherwise the refusal has the reason of each.
+//   - that the table or a frozen colocated group forbids (checkMovable);
+//   - before this node has read the group's state;
+//   - that stops a working service while the lock domain is split;
+//   - if there are destinations, and none is good enough for the move's risk. The error then lists their reasons.
 func (p *Placement) MayMove(name, node string) error {
 	if err := p.checkMovable(name, node); err != nil {
 		return err
@@ -142,6 +145,7 @@ func (p *Placement) mayStopForMove(name string, destinations []destination) erro
 		return errors.New(splitRefusal(name))
 	}
 	if len(destinations) == 0 {
+		// The cluster has no other node that the table allows. The member does not refuse this move either.
 		return nil
 	}
 	refusal := new(UnreadyError)
@@ -178,8 +182,8 @@ func (p *Placement) mayStopForMove(name string, destinations []destination) erro
 	return refusal
 }
 
-// checkMovable returns an error if the table or a freeze forbids a move, whatever the state of the other nodes is. An
-// empty node is any other one.
+// checkMovable returns an error if the table forbids a move, or if a frozen colocated group would be left behind. An
+// empty node is any other one. The member refuses the move of a group that is frozen itself.
 func (p *Placement) checkMovable(name, node string) error {
 	policy := p.table.Policy(name)
 	if policy.With != "" {
@@ -197,11 +201,14 @@ func (p *Placement) checkMovable(name, node string) error {
 	return nil
 }
 
-// whyNoMove returns why a group must not move to a present node, or "". These reasons apply to every move.
+// whyNoMove returns why a group must not move to a present node, or "". It is used for both nothingToLose and
+// serviceStops.
 func (p *Placement) whyNoMove(name, to string) string {
 	if conflict := p.conflictOn(to, name); conflict != "" && !p.isMoving(conflict) {
 		return fmt.Sprintf("group %s conflicts with group %s on %s; move or stop that one first", name, conflict, to)
 	}
+	// Do not give up a working group, or a start that may still succeed, for a start that is certain to fail. Any
+	// other group is down already, so it may try.
 	obstacle := p.obstacleOn(to, name)
 	_, state := p.Status(p.engineGroup(name))
 	starting := state == group.Starting || state == group.Checking

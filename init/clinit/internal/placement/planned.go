@@ -19,7 +19,7 @@ import (
 // the flags tell the caller whether another attempt may succeed.
 type UnreadyError struct {
 	Reasons []string
-	Unsure  bool // that state is not known yet
+	Unsure  bool // the refusal is provisional: this node has not read the cluster's state, or a node has not run its checks
 	Absent  bool // a node is missing, whose daemon may be about to join
 
 	Unreported bool // a node has published no report, and so is not known to refuse
