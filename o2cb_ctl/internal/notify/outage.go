@@ -21,7 +21,7 @@ const downPrefix = string(verdict.Down) + ": "
 // outageTimer times the alarm for an outage that no message has reported. That alarm cannot wait for a stable cluster,
 // because clinit keeps restarting a broken service.
 type outageTimer struct {
-	DownAt, UpAt time.Duration // when the outage began, and when it ended; UpAt is 0 while it lasts
+	DownAt, UpAt time.Duration // when outageLasts or outageStalled began and ended; UpAt counts only if DownAt is set
 	HasStalled   bool          // the cluster has stalled since DownAt
 	HaveRun      []string      // the groups that have run since their last planned stop
 }
@@ -44,8 +44,8 @@ type outagePhase int
 
 const (
 	noOutage      outagePhase = iota // no alarm is due
-	outageLasts                      // the alarm is due settleTime after DownAt, or a receipt replaces it
-	outageStalled                    // the same alarm is due, but locks may hang, so it is preliminary
+	outageLasts                      // the alarm is due settleTime after DownAt; for a shared group, add this node's turn
+	outageStalled                    // the same, but the alarm is preliminary if it precedes the settled message
 	outageEnding                     // no alarm is due, but the outage may return
 )
 
@@ -77,17 +77,18 @@ func (s *state) alarmDue(o observation, now time.Duration) time.Duration {
 		s.DownAt = 0
 		s.HasStalled = false
 	}
-	isOwn := slices.ContainsFunc(o.Own, isNewOutage)
+	ownOutage := slices.ContainsFunc(o.Own, isNewOutage)
 	// Receipts cannot be used during a stall. So that not every node sends, only the lowest live node does.
-	mayAlarm := !o.stalled || o.rank == 0 // for a shared problem
-	if !isOwn && !(mayAlarm && slices.ContainsFunc(o.Shared, isNewOutage)) {
+	maySendShared := !o.stalled || o.rank == 0
+	if !ownOutage && !(maySendShared && slices.ContainsFunc(o.Shared, isNewOutage)) {
+		// This node has no alarm to send. If it had one until now, outageEnding begins.
 		s.UpAt = cmp.Or(s.UpAt, now)
 		return 0
 	}
 	s.DownAt = cmp.Or(s.DownAt, now)
 	s.UpAt = 0
 	s.HasStalled = s.HasStalled || o.stalled
-	if isOwn { // no other node would send it
+	if ownOutage { // no other node would send it
 		return s.DownAt + settleTime
 	}
 	return s.DownAt + settleTime + o.turn()

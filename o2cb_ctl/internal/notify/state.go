@@ -4,14 +4,18 @@ package notify
 
 import "time"
 
-// state is what a node remembers between rounds. It passes between Watch and the child process of a round as JSON.
-// Times are readings of the monotonic clock, and 0 means never. A change is pending until a message reports it.
+// state is what a node remembers between rounds. All of it but preliminary passes between Watch and the child process
+// of a round as JSON. Times are readings of the monotonic clock, and 0 means never. A change is pending until a message
+// reports it.
 //
 // The state has three parts, each with its own phases. The phases are derived from the fields, and are not stored:
 //
 //   - [messagePhase] says whether a message is pending, and whether it is throttled.
 //   - [outagePhase] says whether an outage needs an alarm, which makes that message due earlier.
 //   - [deliveryPhase] says whether this node's messages arrive.
+//
+// Only a pending change leads to a message: an outage makes it due earlier, and a failed delivery makes it due later.
+// Once the change is reported, its outage needs no alarm, and a node whose delivery has failed sends a test message.
 type state struct {
 	Reported       condition         `json:"Told"` // as of the last message; only this, Events and backlog survive a restart
 	Events         map[string]string // the texts of the pending events, by subject
@@ -31,11 +35,15 @@ type state struct {
 	HasNewProblem bool          `json:"Novel"` // a pending problem or event was not in Known
 	Count         int           // the messages since the last one with a new problem
 	SentAt        time.Duration // when the cluster sent its last message
-	Failures      int           // consecutive failed deliveries of pending changes
-	RetryAt       time.Duration // the earliest retry; set and cleared together with Failures
 
-	// preliminary is true if the next message is the early alarm during a stall. Locks may hang then, so that message
-	// leaves no receipt. Its events stay pending, as they do on the other nodes.
+	// The backoff after failed deliveries. It survives a lapse, and ends when any node has reported the changes.
+	// In contrast, backlog.Failed stays set until this node has delivered a message itself.
+	Failures int           // consecutive failed deliveries
+	RetryAt  time.Duration // the earliest retry
+
+	// preliminary is true if the outage is in outageStalled, and the settled message is not due yet. Locks may hang, so
+	// an alarm at that time uses no receipt. Its events stay pending, as they do on the other nodes. observe sets the
+	// field anew in each round.
 	preliminary bool
 
 	outageTimer
@@ -59,8 +67,10 @@ func newState(reported condition, now time.Duration) *state {
 //	lapsed        -> quiet         nothing has changed for lapseTime
 //
 // "pending" stands for both pendingNew and pendingKnown. Neither ends by a failed delivery, or by a preliminary alarm
-// that has events. After a start, Known is empty, so the first observation leads to pendingNew if the saved record
-// leaves a problem or an event to report. No phase is final.
+// that has events. No phase is final.
+//
+// observe also finds the events that keepEndedProblems, addCrash or the saved record have added. Known is empty after
+// a start, and after throttleResetTime without a change, so that every pending problem or event is then new.
 type messagePhase int
 
 const (
