@@ -219,3 +219,15 @@ func TestEditAndHold(t *testing.T) {
 	s.group.Reread(lines(t, "web:a:run,more:respawn:stay"), s.now)
 	s.passes("the level now has the line", "more DONE")
 }
+
+// The old resource is stopped after the stop line of the service that uses it.
+func TestOldAgentStopsAfterService(t *testing.T) {
+	const down = "web:down:stop,:wait:stay\n"
+	s := newSim(t, down+agentTable)
+	s.ask("run")
+	s.finish()
+	s.group.Reread(lines(t, down+strings.Replace(agentTable, "old", "new", 1)), s.now)
+	s.does("during the stop line", "")
+	s.exit("down", 0, "")
+	s.does("after it", "stop a=old, stop a=new, start a=new")
+}

@@ -297,3 +297,88 @@ func TestRepaired(t *testing.T) {
 	repair()
 	counts("during a stall", 0)
 }
+
+// The stop lines wait for every process of the old level, whichever run is the last in the list.
+func TestStopLinesWaitForEveryRun(t *testing.T) {
+	s := newSim(t, "web:a:run,more:respawn:shell\nweb:b:run,:wait:undead\nweb:down:stop,:wait:end:0s:0")
+	s.ask("run")
+	s.run(0)
+	s.end(s.runOf("b").ID, 0, true)
+	s.ask("more")
+	s.run(0)
+	s.log = nil
+	s.ask(StopLevel)
+	s.run(second)
+	s.expect("more STOPPING", "0 ask stop", "0 SIGINT a")
+	s.end(s.runOf("a").ID, 0, false)
+	s.run(0)
+	s.expect("stop STARTING", "1 end a", "1 start down", "1 end down")
+}
+
+// A unit whose run has ended may have been started again by another program. No unit is swept before a start.
+func TestSweepAfterEndOfRun(t *testing.T) {
+	s := newSim(t, "web:u:run,:once:unit:u.service")
+	s.group.Hold(false)
+	s.ask("run")
+	if acts := s.group.Acts(); len(acts) != 1 || acts[0].Do != Start {
+		t.Fatalf("the start does %+v", acts)
+	}
+	s.group.Ended(1, 0, false, s.now)
+	s.group.Halt(s.now)
+	if acts := s.group.Acts(); len(acts) != 1 || acts[0].Do != Interrupt || s.group.Over() {
+		t.Errorf("the halt does %+v", acts)
+	}
+}
+
+// Only a line of the stop itself can fail it.
+func TestFailedStartIsNoFailedStop(t *testing.T) {
+	s := newSim(t, "web:a:run,:wait:stay\n"+agentTable)
+	s.group.Hold(false)
+	s.ask("run")
+	s.exit("a", 1, "")
+	s.ask(StopLevel)
+	s.does("stop", "stop a=old")
+	s.shows("stopped", "stop-over")
+}
+
+// The failure of the last stop is known until the next stop has ended.
+func TestLastStopOutlastsStart(t *testing.T) {
+	s := runningSim(t, "web:a:run,:once:stay\nweb:down:stop,:wait:end:0s:1")
+	s.group.Restart("run", s.now)
+	s.run(0)
+	s.shows("restarted", "occupies stop-failed")
+}
+
+// The line of an earlier level does not restart, although its stop is held.
+func TestVoidRunDoesNotRespawn(t *testing.T) {
+	s := runningSim(t, "web:a:run,:respawn:stay\nweb:b:run,:respawn:stay")
+	s.group.Arrange(Order{Follower: "proxy"}, s.now)
+	s.ask(StopLevel)
+	s.group.Reread(lines(t, "web:b:run,:respawn:stay"), s.now)
+	s.end(1, 1, false)
+	s.run(0)
+	s.expect("run STOPPING", "1 ask stop", "1 end a")
+}
+
+// Only the crash of a line gives the checks their longer start period, until they pass.
+func TestRecovers(t *testing.T) {
+	s := runningSim(t, watched("stay"))
+	recovers := func(what string, want bool) {
+		t.Helper()
+		if s.group.Recovers != want || !s.group.Worked {
+			t.Errorf("%s: Recovers is %t, and Worked is %t", what, s.group.Recovers, s.group.Worked)
+		}
+	}
+	s.exit("check:stay", 0, "")
+	recovers("passed", false)
+	s.exit("a", 1, "")
+	recovers("crashed", true)
+	s.run(2 * second)
+	s.exit("a", 1, "")
+	recovers("crashed again", true)
+	s.group.Restarting(s.runOf("a").ID, true, s.now)
+	s.group.Started(s.runOf("a").ID, s.now)
+	recovers("restarted by systemd", true)
+	s.exit("check:stay", 0, "")
+	recovers("passed again", false)
+}

@@ -182,3 +182,69 @@ func TestOverloadedStop(t *testing.T) {
 		t.Errorf("in the end it is %s", s.group.State)
 	}
 }
+
+// A stall suspends the timeout of a start or a test for good, but that of a stop for a limited time only.
+func TestTimeoutsInStall(t *testing.T) {
+	for level, suspended := range map[string]bool{"run": true, TestLevel: true, StopLevel: false} {
+		s := newSim(t, "web:a:run,test,stop:wait:deaf\n:::timeout:web/a=10")
+		s.ask(level)
+		s.run(0)
+		s.group.Stall(true, s.now)
+		if due := s.group.Due(); due.IsZero() != suspended {
+			t.Errorf("%s: the line is due at %v", level, due)
+		}
+	}
+
+	s := runningSim(t, "web:a:run,:respawn:deaf")
+	s.group.Reread(lines(t, "web:b:run,:respawn:stay"), s.now)
+	s.group.Stall(true, s.now)
+	s.run(maxExtension + time.Minute)
+	if got := s.running(); got != "b" {
+		t.Errorf("after an edit, %q runs", got)
+	}
+}
+
+// The start of a strict group has no default timeout.
+func TestStartHasNoTimeout(t *testing.T) {
+	s := newSim(t, "web:a:run,:wait:stay")
+	s.group.Hold(false)
+	s.ask("run")
+	s.run(0)
+	if due := s.group.Due(); !due.IsZero() {
+		t.Errorf("the line is due at %v", due)
+	}
+}
+
+// A stall excuses only the failures just before it, and none of a check that has reached its limit.
+func TestFailuresBeforeStall(t *testing.T) {
+	for _, c := range []struct {
+		fails   int
+		after   time.Duration
+		counted int
+	}{{fails: 1, after: second}, {fails: 1, after: 7 * second, counted: 1}, {fails: 2, after: second, counted: 2}} {
+		s := runningSim(t, watched("stay"))
+		s.exit("check:stay", 0, "")
+		for range c.fails {
+			s.run(10 * second)
+			s.exit("check:stay", 1, "")
+		}
+		s.run(c.after)
+		s.group.Stall(true, s.now)
+		if got := s.runOf("check:stay").Check.Fails; got != c.counted {
+			t.Errorf("%+v: %d failures count", c, got)
+		}
+	}
+}
+
+// An overload delays SIGKILL, but not SIGTERM. A node that is not overloaded delays neither.
+func TestSignalsInOverload(t *testing.T) {
+	for overloaded, want := range map[bool]string{true: "a", false: ""} {
+		s := runningSim(t, "web:a:run,:respawn:deaf\nweb:b:run,:respawn:shell")
+		s.group.SetOverloaded(func() bool { return overloaded })
+		s.ask(StopLevel)
+		s.run(time.Minute)
+		if got := s.running(); got != want {
+			t.Errorf("overloaded: %t; %q runs", overloaded, got)
+		}
+	}
+}
