@@ -201,3 +201,15 @@ func TestFailedSaveIsRetried(t *testing.T) {
 		t.Error("the next poll has not written the record")
 	}
 }
+
+// A record that cannot be updated is removed, unless the next daemon needs it to learn of a lost heartbeat.
+func TestUnwritableRecordDuringRelease(t *testing.T) {
+	for _, lost := range []bool{false, true} {
+		path := t.TempDir() // no file can be written over a folder
+		use := &regionUse{path: path, Used: []string{"a"}, Lost: lost}
+		_ = use.releaseEach(func(string) error { return nil })
+		if _, err := os.Stat(path); (err == nil) != lost {
+			t.Errorf("lost: %t; the record: %v", lost, err)
+		}
+	}
+}

@@ -123,3 +123,28 @@ func TestLocalLocksExpire(t *testing.T) {
 		}
 	}
 }
+
+// A node in a lock domain must not lose its heartbeat. So a node joins only if a clash is possible.
+func TestFindClashes(t *testing.T) {
+	c := newCluster(t, "a")
+	a := c.join("a", 0)
+	other := &session{domain: c.domain()}
+	c.own(other.lease("web"), "b")
+	joins := 0
+	a.Join = func(context.Context) (*libo2dlm.Domain, error) {
+		joins++
+		return c.domain(), nil
+	}
+	a.kernel = &fakeKernel{}
+	expect := func(what string, hasClusterGroups bool, wantClashes, wantJoins int) {
+		t.Helper()
+		joins = 0
+		if got := a.FindClashes(t.Context(), []string{"web"}, hasClusterGroups); len(got) != wantClashes || joins != wantJoins {
+			t.Errorf("%s: %q after %d joins", what, got, joins)
+		}
+	}
+	expect("without cluster groups", false, 0, 0)
+	expect("with cluster groups", true, 1, 1)
+	c.must(a.store.Propose(t.Context(), "web", "run"))
+	expect("with a stored state", false, 1, 1)
+}
