@@ -100,14 +100,15 @@ func (p *Placement) destinations(name, named string) (all []destination) {
 // MayMove returns why a group must not move to a node, or nil. An empty node is any other one. It refuses a move:
 //
 //   - that the table or a frozen colocated group forbids (checkMovable);
-//   - before this node has read the group's state;
-//   - that stops a working service while the lock domain is split;
+//   - before this node has read the group's state and its holder;
+//   - that stops a working service while the lock domain is split, or without any destination;
 //   - if there are destinations, and none is good enough for the move's risk. The error then lists their reasons.
 func (p *Placement) MayMove(name, node string) error {
 	if err := p.checkMovable(name, node); err != nil {
 		return err
 	}
-	if !p.view.Groups[name].Known { // the daemon has just joined
+	// Without its holder, a working group would count as one that has nothing to lose.
+	if view := p.view.Groups[name]; !view.Known || view.HolderUnknown {
 		return &UnreadyError{Reasons: []string{ErrNotSynced.Error()}, Unsure: true}
 	}
 	switch p.riskOfMove(name, node) {
@@ -145,8 +146,7 @@ func (p *Placement) mayStopForMove(name string, destinations []destination) erro
 		return errors.New(splitRefusal(name))
 	}
 	if len(destinations) == 0 {
-		// The cluster has no other node that the table allows. The member does not refuse this move either.
-		return nil
+		return fmt.Errorf("group %s has no other node to move to; to restart it, type: clinit restart %[1]s", name)
 	}
 	refusal := new(UnreadyError)
 	for _, to := range destinations {

@@ -102,6 +102,23 @@ func TestMayMoveStartingGroup(t *testing.T) {
 	}
 }
 
+// A working service is not stopped on a guess, or only to start again on its node.
+func TestMoveNeedsHolderAndDestination(t *testing.T) {
+	p := beforeMove(t)
+	p.view.Groups["web"] = member.Group{Known: true, HolderUnknown: true, Desired: decide.DesiredState{Level: "run"}}
+	for _, node := range []string{"", "to"} {
+		if err := p.MayMove("web", node); flagsOf(err) != "Unsure" {
+			t.Errorf("with an unknown holder, to %q: %v", node, err)
+		}
+	}
+
+	p = beforeMove(t)
+	p.view.All = []string{"from", "own"}
+	if err := p.MayMove("web", ""); err == nil || !strings.Contains(err.Error(), "clinit restart web") {
+		t.Errorf("without a destination: %v", err)
+	}
+}
+
 func (p *Placement) setStatus(status string) {
 	web := p.view.Groups["web"]
 	web.Status = status
