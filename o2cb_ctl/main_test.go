@@ -5,12 +5,13 @@ package main
 import (
 	"fmt"
 	"os"
-	"os/signal"
 	"path/filepath"
 	"syscall"
 	"testing"
 
 	"github.com/rogpeppe/go-internal/testscript"
+
+	"github.com/o2cb-go/o2cb/internal/fixture"
 )
 
 // TestMain makes the test binary the command, under each of its names, so that
@@ -18,10 +19,7 @@ import (
 func TestMain(m *testing.M) {
 	if filepath.Ext(os.Args[0]) == ".test" { // not in the commands, whose umask a test may set
 		syscall.Umask(0o022) // the product does not trust a script's files if their group can write them
-		// A shell starts a background job with SIGINT ignored, and the commands would inherit that. They inherit no handler.
-		if signal.Ignored(os.Interrupt) {
-			signal.Notify(make(chan os.Signal, 1), os.Interrupt)
-		}
+		fixture.DefaultSignals()
 	}
 	testscript.Main(m, map[string]func(){
 		"o2cb_ctl":     main,

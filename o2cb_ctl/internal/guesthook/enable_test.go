@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/o2cb-go/o2cb/internal/fixture"
 	"github.com/o2cb-go/o2cb/internal/libvirt/guestlock"
 	"github.com/o2cb-go/o2cb/internal/reexec"
 )
@@ -54,6 +55,7 @@ func TestGuestAlreadyRunsTwice(t *testing.T) {
 }
 
 func TestEnableReloadsTheDaemon(t *testing.T) {
+	fixture.DefaultSignals()
 	w := newWorld(t)
 	alpha := w.machine("alpha")
 	// Like a libvirtd that is still starting, it ignores the first signal.
