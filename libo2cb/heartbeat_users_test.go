@@ -7,6 +7,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -187,5 +188,19 @@ func TestPreviewOfHeartbeatInGlobalMode(t *testing.T) {
 	_, stopErr := d.StopHeartbeat(t.Context(), regionA)
 	if !errors.Is(startErr, heartbeat.ErrGlobal) || !errors.Is(stopErr, heartbeat.ErrGlobal) {
 		t.Errorf("StartHeartbeat() = %v, StopHeartbeat() = %v", startErr, stopErr)
+	}
+}
+
+// An eviction stops only the local heartbeats without a mount. Those of global mode stop with the cluster.
+func TestPreviewOfEvictedHeartbeats(t *testing.T) {
+	for mode, want := range map[string]bool{"local": true, "global": false} {
+		files := globalMachine()
+		files["sys/kernel/config/cluster/web/heartbeat/mode"] = mode + "\n"
+		m, _ := manager(t, files, Options{})
+		evicted, _, err := (&DryRun{m}).Offline(t.Context(), "web", new(NewLadder(0)))
+		stops := slices.ContainsFunc(evicted, func(e Eviction) bool { return e.Act == Stop })
+		if stops != want || err != nil {
+			t.Errorf("%s: got %v, %v", mode, evicted, err)
+		}
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 )
 
 func TestParse(t *testing.T) {
@@ -66,4 +68,14 @@ func TestAnyLine(t *testing.T) {
 func FuzzParse(f *testing.F) {
 	f.Add("/dev/sdb\n/srv\n-o\nrw,trust-disks")
 	f.Fuzz(func(t *testing.T, lines string) { sameMount(t, strings.Split(lines, "\n")) })
+}
+
+func TestHelpAndVersion(t *testing.T) {
+	for option, want := range map[string]string{"-h": "Usage: ", "--help": "Usage: ", "-V": Name + " ", "--version": Name + " "} {
+		var output strings.Builder
+		status := Run(t.Context(), []string{option}, cli.Streams{Out: &output, Err: &output})
+		if status != 0 || !strings.HasPrefix(output.String(), want) {
+			t.Errorf("%s: status %d, output %q", option, status, output.String())
+		}
+	}
 }

@@ -93,3 +93,48 @@ func TestDefaultToRunning(t *testing.T) {
 		}
 	}
 }
+
+// The cluster web is online, and its only heartbeat is the service's own.
+func TestActionsThatOnlyRead(t *testing.T) {
+	const (
+		disabled = "O2CB_ENABLED=false\n"
+		again    = "bring cluster web online again"
+		offline  = "remove cluster web"
+	)
+	for _, test := range []struct {
+		action, cluster, settings string
+		prints, omits             string
+		fails                     bool
+	}{
+		{action: "restart", settings: bootsWeb, prints: again, omits: "O2CB_ENABLED"},
+		{action: "force-reload", settings: disabled, prints: again, omits: "O2CB_ENABLED"},
+		{action: "offline", settings: bootsWeb, prints: offline, omits: again},
+		{action: "force-offline", settings: bootsWeb, prints: offline, omits: again},
+		{action: "stop", settings: bootsWeb, prints: offline, omits: "O2CB_ENABLED"},
+		{action: "disable", settings: bootsWeb, prints: "O2CB_ENABLED=false", omits: again},
+		{action: "disable", settings: disabled, prints: offline, omits: "O2CB_ENABLED"},
+		{action: "enable", settings: disabled, prints: "O2CB_ENABLED=true", omits: "web"},
+		{action: "load", settings: disabled, prints: "Dry run", omits: "O2CB_ENABLED"},
+		{action: "online", settings: disabled, omits: "Dry run", fails: true},
+		{action: "online-status", settings: disabled, prints: "online", omits: "offline"},
+		{action: "online-status", settings: bootsWeb, prints: "online", omits: "offline"},
+		{action: "online-status", cluster: "db", settings: bootsWeb, prints: "offline", omits: "online", fails: true},
+		{action: "is-enabled", settings: bootsWeb, prints: "enabled", omits: "disabled"},
+		{action: "is-enabled", settings: disabled, prints: "disabled", omits: "enabled", fails: true},
+	} {
+		s := newTestService(t)
+		region := s.addOwnRegion()
+		fixture.Write(t, s.Root, map[string]string{
+			settingsFile:                 test.settings,
+			regionsDir + region + "/dev": "sda1\n",
+			// The checks of a restart need an address of this host.
+			"etc/ocfs2/cluster.conf": strings.ReplaceAll(fixture.Config, "10.0.0.", "127.0.0."),
+		})
+		s.dryRun = true
+		err := s.run(test.action, test.cluster)
+		output := s.output.String()
+		if (err != nil) != test.fails || !strings.Contains(output, test.prints) || strings.Contains(output, test.omits) {
+			t.Errorf("%+v: got %q, %v", test, output, err)
+		}
+	}
+}
