@@ -13,7 +13,7 @@
 // [Converge] (converge.go, desired.go) combines Init and AddNode for a tool such as Ansible. That tool
 // carries the answers between the nodes, in place of ssh (relay.go).
 //
-// All of these reach the nodes and report to the user in one way. [Session] (shared.go) lends that to package groupedit.
+// All of these reach the nodes and report to the user in one way. [Session] (shared.go) lends that to package clinitadd.
 //
 // The package uses these words:
 //   - A member is a node that is in the cluster already.

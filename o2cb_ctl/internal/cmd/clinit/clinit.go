@@ -35,7 +35,7 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/daemon"
-	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/groupedit"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/clinitadd"
 )
 
 // Names of the programs.
@@ -148,7 +148,7 @@ func (c *call) fail(err error) int {
 	switch {
 	case errors.Is(err, clinit.ErrNoDaemon):
 		return cli.Fail(c.cmd, daemon.NotRunning(err, Clinit, cli.PathOptions(c.cmd.Flags())), statusNoDaemon)
-	case errors.Is(err, clinit.ErrStuck), errors.Is(err, clinit.ErrNotMoved), errors.Is(err, groupedit.ErrGroupFailed):
+	case errors.Is(err, clinit.ErrStuck), errors.Is(err, clinit.ErrNotMoved), errors.Is(err, clinitadd.ErrGroupFailed):
 		return cli.Fail(c.cmd, err, statusFailed)
 	case errors.Is(err, context.DeadlineExceeded):
 		return cli.Fail(c.cmd, err, statusTimeout)

@@ -20,8 +20,8 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision"
-	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/groupedit"
-	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/groupedit/service"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/clinitadd"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/clinitadd/service"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/machine"
 )
 
@@ -119,11 +119,11 @@ func (c *call) editTable(ctx context.Context, verb string) error {
 	case verb == wordRemove && len(c.edit.service) > 0:
 		return cli.BadUsage(errors.New("remove takes the whole group: omit --" + c.edit.service[0].Name))
 	case verb == wordRemove:
-		err = groupedit.Remove(ctx, c.edit.Options, manager, name)
+		err = clinitadd.Remove(ctx, c.edit.Options, manager, name)
 	case isReservedName(name):
 		return cli.BadUsage(errors.New(name + " is a verb of clinit: give the service another name"))
 	default:
-		err = groupedit.Add(ctx, c.edit.Options, manager, service.Spec{Name: name, Options: c.edit.service})
+		err = clinitadd.Add(ctx, c.edit.Options, manager, service.Spec{Name: name, Options: c.edit.service})
 	}
 	if err != nil && ctx.Err() != nil {
 		return fmt.Errorf("%s was interrupted (%w); to complete it, type the same command again", verb, ctx.Err())

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package groupedit
+package clinitadd
 
 import (
 	"fmt"
@@ -9,7 +9,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/internal/lazy"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision"
-	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/groupedit/service"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/clinitadd/service"
 )
 
 var (

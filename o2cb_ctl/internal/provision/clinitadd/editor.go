@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package groupedit adds a service to the tables of all nodes as a group of clinit, and removes one. It implements
+// Package clinitadd adds a service to the tables of all nodes as a group of clinit, and removes one. It implements
 // "clinit add" ([Add]) and "clinit remove" ([Remove]).
 //
 // Both read the table of every node, compute its next table, and let the node check that. They write it only if no node
@@ -11,7 +11,7 @@
 //   - A problem prevents the edit, and is found before anything is changed. A task does not prevent it, and is printed
 //     at the end, as work for the administrator.
 //   - A node is identified by its name in cluster.conf.
-package groupedit
+package clinitadd
 
 import (
 	"context"

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package groupedit
+package clinitadd
 
 import (
 	"context"
@@ -24,7 +24,7 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision"
-	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/groupedit/service"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/clinitadd/service"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/machine"
 )
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package groupedit
+package clinitadd
 
 import (
 	"context"
@@ -13,7 +13,7 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision"
-	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/groupedit/service"
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/clinitadd/service"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/machine"
 )
 
