@@ -24,7 +24,9 @@ How to read the tables:
 - The second column begins with the version of mainline that fixes the fault. The others fix it in their stable series.
 - A series that is not named may have the fault. "next" is a version after 7.3-rc7 whose number is not known.
 - "none" means that no release had the fix when this version was made. A later kernel may have it: look for the commit in its changelog.
-- The fault that begins with 6.19 was seen on 7.2.7. Its first version is inferred from the date of the commit that caused it.
+- The version 6.19 is [inferred](kernel-faults.md#24-a-removed-file-fails-on-other-nodes).
+- Update the kernel if it has a fix. The tables give only other advice.
+- Faults that Linux 5.4 no longer has are left out, because no supported distribution has an older kernel. ` + "`doctor`" + ` knows them too.
 - "Seen" means that a test has shown the effect. The other effects are read from the commits.
 
 Distributions use different version numbers:
@@ -68,11 +70,15 @@ func pageText(t *testing.T) string {
 		if !slices.ContainsFunc(subsystems, func(s [2]string) bool { return s[0] == cells[2] }) {
 			t.Errorf("faults.tsv: unknown subsystem %q", cells[2])
 		}
+		if isFixedBeforeOldest(cells[1]) {
+			continue
+		}
 		from := cells[0]
 		if from == "any" {
-			from = "all before"
+			from = "always"
 		}
-		row := fmt.Sprintf("| %s | %s | %s | %s | %s |\n", from, cells[1], sentence(cells[5]), cells[6], strings.ReplaceAll(cells[4], "|", "\\|"))
+		advice := strings.TrimSpace(strings.ReplaceAll(cells[6], "Update the kernel.", ""))
+		row := fmt.Sprintf("| %s | %s | %s | %s | %s |\n", from, cells[1], sentence(cells[5]), advice, strings.ReplaceAll(cells[4], "|", "\\|"))
 		rows[cells[2]] = append(rows[cells[2]], row)
 	}
 	var b strings.Builder
@@ -82,6 +88,15 @@ func pageText(t *testing.T) string {
 		b.WriteString(strings.Join(rows[s[0]], ""))
 	}
 	return b.String()
+}
+
+// isFixedBeforeOldest reports whether Linux 5.4, the kernel of Oracle Linux 8.3, has a fix. The first of the versions is mainline's.
+func isFixedBeforeOldest(versions string) bool {
+	var major, minor int
+	if _, err := fmt.Sscanf(versions, "%d.%d", &major, &minor); err != nil {
+		return false // "none" or "next"
+	}
+	return major < 5 || major == 5 && minor <= 4
 }
 
 // sentence writes a fragment as a table's cell has it.
