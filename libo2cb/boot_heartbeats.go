@@ -3,7 +3,7 @@
 package libo2cb
 
 import (
-	"github.com/o2cb-go/o2cb/internal/widetext"
+	"github.com/o2cb-go/o2cb/internal/sys/textfile"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/hblist"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/tree"
@@ -23,7 +23,7 @@ func ReadBootHeartbeats(path string) ([]Target, cluster.Findings, error) {
 	}
 	var targets []Target
 	var findings cluster.Findings
-	nul := widetext.FindNUL(path, text)
+	nul := textfile.FindNUL(path, text)
 	if nul != nil {
 		findings = append(findings, tree.NULFinding(CodeBootHeartbeat, nul))
 	}

@@ -17,7 +17,9 @@
 //   - with the cluster stacks pcmk and cman: corosync manages their members;
 //   - to learn that a node has lost the cluster: the kernel resets such a node.
 //
-// # Packages
+// # Packages for programs
+//
+// A release keeps the API of these packages. Most programs need only this one, conf and cluster.
 //
 // Configuration and validation, which need no running cluster (conf and cluster also compile for
 // macOS, but only Linux can edit a file):
@@ -31,22 +33,27 @@
 //   - stack: kernel modules and pseudo file systems
 //   - configfs: the kernel's cluster, read and changed by typed operations
 //   - plan: the steps from one model to another, each with its undo, and their journal
-//   - operation: runs changes of the kernel's cluster one at a time, and rolls back those that fail
 //   - usage: the volumes, lock domains and processes that use the cluster
-//   - evict: stops the processes that use the cluster, and unmounts its volumes
 //
 // Nodes and disks:
 //   - volume: OCFS2 volumes on block devices
 //   - heartbeat: heartbeat regions and their shared reference counts
+//   - fence: keeps a node that was declared dead from writing again
+//   - doctor: common causes of trouble, each with its fix
+//   - metrics: the state of a node in the text format of Prometheus
+//
+// # Parts of the product
+//
+// These packages exist for o2cb_ctl and the services, and may change in any release:
+//   - operation: runs changes of the kernel's cluster one at a time, and rolls back those that fail
+//   - evict: stops the processes that use the cluster, and unmounts its volumes
 //   - admission: whether this node may start a heartbeat on a device
 //   - beat: reads heartbeats: which nodes are alive, and how late they are
-//   - fence: keeps a node that was declared dead from writing again
+//   - fencefile: copies the files that describe the fence devices
 //   - stall: reports when volumes and locks may block because of the cluster
 //   - reset: resets this machine, and saves the reason
 //   - peers: records that the nodes exchange through the lock manager
 //   - compare: differences between the configurations of the nodes
-//   - doctor: common causes of trouble, each with its fix
-//   - metrics: the state of a node in the text format of Prometheus
 //
 // # Terms
 //

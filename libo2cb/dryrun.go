@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/o2cb-go/o2cb/internal/procfs"
+	"github.com/o2cb-go/o2cb/internal/sys/procfs"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/compare"
 	"github.com/o2cb-go/o2cb/libo2cb/evict"

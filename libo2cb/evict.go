@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/internal/sys/patience"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/evict"
 	"github.com/o2cb-go/o2cb/libo2cb/heartbeat"

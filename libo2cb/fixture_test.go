@@ -6,8 +6,8 @@ import (
 	"net/netip"
 	"testing"
 
-	"github.com/o2cb-go/o2cb/internal/fixture"
-	"github.com/o2cb-go/o2cb/internal/procfs"
+	"github.com/o2cb-go/o2cb/internal/sys/procfs"
+	"github.com/o2cb-go/o2cb/internal/testutil/fixture"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/regiontest"
 )
 

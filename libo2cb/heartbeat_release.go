@@ -7,8 +7,8 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/o2cb-go/o2cb/internal/klog"
-	"github.com/o2cb-go/o2cb/internal/reexec"
+	"github.com/o2cb-go/o2cb/internal/sys/klog"
+	"github.com/o2cb-go/o2cb/internal/sys/reexec"
 )
 
 // retryStop names the process that repeats the stop of a region which locks still needed when its last user left. The

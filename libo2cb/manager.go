@@ -13,9 +13,9 @@ import (
 
 	"github.com/sirupsen/logrus"
 
-	"github.com/o2cb-go/o2cb/internal/ifaddr"
-	"github.com/o2cb-go/o2cb/internal/rootpath"
-	"github.com/o2cb-go/o2cb/internal/silent"
+	"github.com/o2cb-go/o2cb/internal/sys/netif"
+	"github.com/o2cb-go/o2cb/internal/sys/rootpath"
+	"github.com/o2cb-go/o2cb/internal/sys/silent"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 	"github.com/o2cb-go/o2cb/libo2cb/configfs"
@@ -165,7 +165,7 @@ func (m *Manager) configPath() string { return rootpath.Confine(m.root, m.config
 
 // hostAddresses returns the IPv4 addresses of this host's interfaces.
 func hostAddresses() ([]netip.Prefix, error) {
-	all, err := ifaddr.All()
+	all, err := netif.All()
 	return slices.DeleteFunc(all, func(p netip.Prefix) bool { return !p.Addr().Is4() }), err
 }
 

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/o2cb-go/o2cb/internal/klog"
+	"github.com/o2cb-go/o2cb/internal/sys/klog"
 	"github.com/o2cb-go/o2cb/libo2cb/peers"
 )
 

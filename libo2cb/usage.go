@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/o2cb-go/o2cb/internal/debugfs"
-	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/internal/sys/debugfs"
+	"github.com/o2cb-go/o2cb/internal/sys/patience"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/o2net"
 	"github.com/o2cb-go/o2cb/libo2cb/usage"
 )

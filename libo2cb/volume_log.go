@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/o2cb-go/o2cb/internal/klog"
+	"github.com/o2cb-go/o2cb/internal/sys/klog"
 )
 
 // This file searches the kernel's log for the line that explains why a volume has failed or is not mounted. Each

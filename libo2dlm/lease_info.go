@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
-	"github.com/o2cb-go/o2cb/internal/reexec"
+	"github.com/o2cb-go/o2cb/internal/sys/reexec"
 	"github.com/o2cb-go/o2cb/libo2dlm/internal/agent"
 	"github.com/o2cb-go/o2cb/libo2dlm/internal/valueblock"
 )

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/o2cb-go/o2cb/internal/fixture"
+	"github.com/o2cb-go/o2cb/internal/testutil/fixture"
 )
 
 // The script in a checkout uses our program from PATH or from bin, and skips another of that name.

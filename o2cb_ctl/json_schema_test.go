@@ -135,7 +135,7 @@ func schemaText(t *testing.T, name, title string, value any, comments map[string
 func fieldComments(t *testing.T) map[string]string {
 	t.Helper()
 	comments := map[string]string{}
-	for _, root := range []string{"../libo2cb", "."} {
+	for _, root := range []string{"../internal", "../libo2cb", "."} {
 		err := filepath.WalkDir(root, func(path string, _ fs.DirEntry, err error) error {
 			if err != nil || filepath.Ext(path) != ".go" || strings.HasSuffix(path, "_test.go") {
 				return err

@@ -97,7 +97,7 @@ func flagLines(flags *pflag.FlagSet) []string {
 
 // TestReleasedProblems looks for the problem codes of the last release. tests/tree compares the list with the source.
 func TestReleasedProblems(t *testing.T) {
-	list, err := os.ReadFile("../internal/problemcode/codes.txt")
+	list, err := os.ReadFile("../internal/message/problemcode/codes.txt")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,10 +14,10 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/init/clnbd/config"
-	"github.com/o2cb-go/o2cb/init/clnbd/key"
-	"github.com/o2cb-go/o2cb/internal/fixture"
-	"github.com/o2cb-go/o2cb/internal/latemount"
-	"github.com/o2cb-go/o2cb/internal/stored"
+	"github.com/o2cb-go/o2cb/internal/mounts/latemount"
+	"github.com/o2cb-go/o2cb/internal/nbd/key"
+	"github.com/o2cb-go/o2cb/internal/testutil/fixture"
+	"github.com/o2cb-go/o2cb/internal/testutil/stored"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/definition"
 	"github.com/o2cb-go/o2cb/libo2cb/fence"
@@ -108,7 +108,7 @@ func TestStoredFormats(t *testing.T) {
 	}
 	slices.Sort(listed)
 	if samples := stored.Samples(t); !slices.Equal(samples, listed) {
-		t.Errorf("internal/stored has the samples\n%q\nand storedFormats lists\n%q", samples, listed)
+		t.Errorf("internal/testutil/stored has the samples\n%q\nand storedFormats lists\n%q", samples, listed)
 	}
 }
 

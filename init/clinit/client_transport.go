@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
-	"github.com/o2cb-go/o2cb/internal/control"
-	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/internal/sys/control"
+	"github.com/o2cb-go/o2cb/internal/sys/patience"
 )
 
 // This file carries a Client's requests to the daemon. It detects a daemon that hangs, and waits for one that restarts.

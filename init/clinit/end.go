@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/init/clinit/group"
-	"github.com/o2cb-go/o2cb/internal/control"
+	"github.com/o2cb-go/o2cb/internal/sys/control"
 )
 
 // Groups keep running when their daemon is killed, and frozen groups also when it is stopped. The functions in this

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/o2cb-go/o2cb/internal/control"
+	"github.com/o2cb-go/o2cb/internal/sys/control"
 )
 
 // A daemon closes its socket before it releases the heartbeats, and its lock afterwards.

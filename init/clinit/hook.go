@@ -10,7 +10,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
-	"github.com/o2cb-go/o2cb/internal/tablecmd"
+	"github.com/o2cb-go/o2cb/internal/message/tablecmd"
 )
 
 // The hook is a command from the table (the setting "hook") that runs whenever the level or state of a group changes.

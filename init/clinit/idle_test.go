@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/o2cb-go/o2cb/internal/fixture"
+	"github.com/o2cb-go/o2cb/internal/testutil/fixture"
 )
 
 // BenchmarkIdle measures a daemon whose groups each have an HTTP check. It needs no guest, and so it has no cluster and

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/o2cb-go/o2cb/internal/problemcode"
+	"github.com/o2cb-go/o2cb/internal/message/problemcode"
 )
 
 // TestLocalDataHealth: a group with local data is degraded and not down, on its node and on the others.

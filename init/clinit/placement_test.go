@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/o2cb-go/o2cb/init/clinit/board"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/board"
 	"github.com/o2cb-go/o2cb/libo2dlm"
 )
 

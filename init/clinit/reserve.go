@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/internal/runfiles"
-	"github.com/o2cb-go/o2cb/init/clinit/unit"
-	"github.com/o2cb-go/o2cb/internal/spare"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/unit"
+	"github.com/o2cb-go/o2cb/internal/sys/spare"
 )
 
 // The daemon has to start and stop groups even when /run is full. So it allocates space in advance: spare files that

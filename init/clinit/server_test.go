@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/o2cb-go/o2cb/init/clinit/board"
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/board"
 	"github.com/o2cb-go/o2cb/init/clinit/owner"
 	"github.com/o2cb-go/o2cb/libo2dlm"
 )

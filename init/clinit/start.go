@@ -13,7 +13,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/engine"
-	"github.com/o2cb-go/o2cb/internal/control"
+	"github.com/o2cb-go/o2cb/internal/sys/control"
 )
 
 // A daemon starts from the state file of the last one (see state.go), because the groups of that daemon may still

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
-	"github.com/o2cb-go/o2cb/internal/stored"
+	"github.com/o2cb-go/o2cb/internal/testutil/stored"
 )
 
 // TestStoredState starts a daemon on the files that an earlier one has left. In each sample, web has failed too

@@ -21,11 +21,11 @@ import (
 	"github.com/sirupsen/logrus"
 	"golang.org/x/sys/unix"
 
-	"github.com/o2cb-go/o2cb/init/clnbd/driver"
-	"github.com/o2cb-go/o2cb/init/clnbd/export"
 	"github.com/o2cb-go/o2cb/init/clnbd/internal/client"
+	"github.com/o2cb-go/o2cb/init/clnbd/internal/driver"
 	"github.com/o2cb-go/o2cb/init/clnbd/internal/supervision"
-	"github.com/o2cb-go/o2cb/internal/fixture"
+	"github.com/o2cb-go/o2cb/internal/nbd/nbdclient"
+	"github.com/o2cb-go/o2cb/internal/testutil/fixture"
 )
 
 // fakeKernel is the driver as far as a supervisor sees it: it keeps a socket until that is
@@ -152,7 +152,7 @@ type fakeServer struct {
 
 	mu         sync.Mutex
 	disk       []byte
-	flags      export.Flags
+	flags      nbdclient.Flags
 	maxRequest uint32         // bytes of a request; 0: it names no limit
 	handler    func(net.Conn) // instead of the protocol
 	l          net.Listener
@@ -161,7 +161,7 @@ type fakeServer struct {
 	watched bool // a client reads what lies on the disk again and again
 }
 
-const goodFlags = export.HasFlags | export.Flush | export.FUA
+const goodFlags = nbdclient.HasFlags | nbdclient.Flush | nbdclient.FUA
 
 func newFakeServer(t *testing.T) *fakeServer {
 	s := &fakeServer{t: t, address: fixture.ReservePort(t).String(), disk: make([]byte, 1<<20), flags: goodFlags}

@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/o2cb-go/o2cb/init/clnbd/export"
-	"github.com/o2cb-go/o2cb/init/clnbd/key"
-	"github.com/o2cb-go/o2cb/internal/fixture"
+	"github.com/o2cb-go/o2cb/internal/nbd/key"
+	"github.com/o2cb-go/o2cb/internal/nbd/nbdclient"
+	"github.com/o2cb-go/o2cb/internal/testutil/fixture"
 )
 
 // TestRestart: a server that restarts gets its disk's connection back.
@@ -101,7 +101,7 @@ func TestOtherDisk(t *testing.T) {
 		"a disk of 524288 bytes, but this machine expects one of 1048576":  func() { b.server.disk = ext4(1<<19, 0xaa) },
 		"the identity ext4 " + uuidOf(0xbb) + ", but":                      func() { b.server.disk = ext4(1<<20, 0xbb) },
 		"the identity size only, but":                                      func() { b.server.disk = make([]byte, 1<<20) },
-		"a disk without fua":                                               func() { b.server.flags = export.HasFlags | export.Flush },
+		"a disk without fua":                                               func() { b.server.flags = nbdclient.HasFlags | nbdclient.Flush },
 	} {
 		before := b.kernel.taken()
 		b.server.restartWith(change)

@@ -13,8 +13,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/clinit/address"
 	"github.com/o2cb-go/o2cb/init/hanfs/internal/settings"
-	"github.com/o2cb-go/o2cb/internal/ifaddr"
-	"github.com/o2cb-go/o2cb/internal/iflink"
+	"github.com/o2cb-go/o2cb/internal/sys/netif"
 )
 
 // Addresses returns the package's addresses in the form ADDRESS[/LENGTH][@INTERFACE]. While this node serves the
@@ -147,7 +146,7 @@ func (r *restorer) logWait(fault error, why string) {
 // checkLinks returns an error if one of the addresses has no working link. Without a link, the probe for
 // another machine with that address would find nothing, even if there is one.
 func checkLinks(s *settings.Settings) error {
-	links, err := iflink.Read()
+	links, err := netif.ReadLinks()
 	if err != nil {
 		return err
 	}
@@ -187,7 +186,7 @@ func (p *Package) watchAddresses(ctx context.Context, s *settings.Settings) <-ch
 		a, _ := netip.ParseAddr(ip) // the settings are valid
 		own = append(own, a)
 	}
-	err := ifaddr.WatchRemovals(ctx, func(a netip.Addr) {
+	err := netif.WatchRemovals(ctx, func(a netip.Addr) {
 		if slices.Contains(own, a) {
 			select {
 			case lost <- struct{}{}:

@@ -16,7 +16,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/hanfs/internal/daemon"
 	"github.com/o2cb-go/o2cb/init/hanfs/internal/program"
 	"github.com/o2cb-go/o2cb/init/hanfs/internal/settings"
-	"github.com/o2cb-go/o2cb/internal/smallfile"
+	"github.com/o2cb-go/o2cb/internal/sys/smallfile"
 )
 
 // This file runs the committer, which holds the server's replies until their changes are on the disk. The package

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	cost "github.com/o2cb-go/o2cb/internal/fixture"
+	cost "github.com/o2cb-go/o2cb/internal/testutil/fixture"
 )
 
 // BenchmarkGrowthCheck is hanfs check at its usual size and at ten times that. Each start and each move runs this check.

@@ -14,8 +14,8 @@ import (
 	"github.com/o2cb-go/o2cb/init/hanfs/internal/exports"
 	"github.com/o2cb-go/o2cb/init/hanfs/internal/settings"
 	"github.com/o2cb-go/o2cb/init/hanfs/internal/state"
-	"github.com/o2cb-go/o2cb/internal/procfs"
-	"github.com/o2cb-go/o2cb/internal/trust"
+	"github.com/o2cb-go/o2cb/internal/sys/procfs"
+	"github.com/o2cb-go/o2cb/internal/sys/trust"
 )
 
 // This file keeps a move from undoing an edit of EXPORT that was made only on the serving node. Otherwise a removed

@@ -12,7 +12,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/hanfs/internal/exports"
 	"github.com/o2cb-go/o2cb/init/hanfs/internal/nfsd"
 	"github.com/o2cb-go/o2cb/init/hanfs/internal/state"
-	"github.com/o2cb-go/o2cb/internal/smallfile"
+	"github.com/o2cb-go/o2cb/internal/sys/smallfile"
 )
 
 // Status prints whether the package is served on this node, and its exports. It reports whether the

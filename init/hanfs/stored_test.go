@@ -10,7 +10,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/hanfs/internal/exports"
 	"github.com/o2cb-go/o2cb/init/hanfs/internal/settings"
 	"github.com/o2cb-go/o2cb/init/hanfs/internal/state"
-	"github.com/o2cb-go/o2cb/internal/stored"
+	"github.com/o2cb-go/o2cb/internal/testutil/stored"
 )
 
 func TestStoredSettings(t *testing.T) {

@@ -14,8 +14,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/o2cb-go/o2cb/internal/patience"
-	"github.com/o2cb-go/o2cb/internal/rootpath"
+	"github.com/o2cb-go/o2cb/internal/sys/patience"
+	"github.com/o2cb-go/o2cb/internal/sys/rootpath"
 )
 
 // JoinWaitFile is the record. Programs may join while it is missing or empty. Otherwise it has a list of [Unshared] as

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/o2cb-go/o2cb/internal/linux"
+	"github.com/o2cb-go/o2cb/internal/sys/linux"
 )
 
 // A mark is a read lock on one byte of a domain's directory. Processes that share nothing but dlmfs, such as those

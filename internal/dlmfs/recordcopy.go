@@ -12,8 +12,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/o2cb-go/o2cb/internal/linux"
-	"github.com/o2cb-go/o2cb/internal/smallfile"
+	"github.com/o2cb-go/o2cb/internal/sys/linux"
+	"github.com/o2cb-go/o2cb/internal/sys/smallfile"
 )
 
 // RecordCopy is this node's copy of a value block that records the last run of a job. The kernel loses the block when

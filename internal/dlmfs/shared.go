@@ -11,9 +11,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/o2cb-go/o2cb/internal/linux"
-	"github.com/o2cb-go/o2cb/internal/lsm"
-	"github.com/o2cb-go/o2cb/internal/thread"
+	"github.com/o2cb-go/o2cb/internal/sys/linux"
+	"github.com/o2cb-go/o2cb/internal/sys/lsm"
+	"github.com/o2cb-go/o2cb/internal/sys/thread"
 )
 
 // This file lets the members of a group, O2CB_LOCK_GROUP, use the same locks. A directory is "shared" if it is set

@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/o2cb-go/o2cb/internal/thread"
+	"github.com/o2cb-go/o2cb/internal/sys/thread"
 )
 
 // A domain needs no chmod, which a sandbox may refuse and a kill may prevent.

@@ -5,7 +5,7 @@ package dlmfs
 import (
 	"testing"
 
-	"github.com/o2cb-go/o2cb/internal/stored"
+	"github.com/o2cb-go/o2cb/internal/testutil/stored"
 )
 
 // TestStoredCopies: an upgrade leaves the copies in /run, and programs with different versions of the library share them.

@@ -14,7 +14,7 @@ import (
 	"runtime/debug"
 	"sync"
 
-	"github.com/o2cb-go/o2cb/internal/reexec"
+	"github.com/o2cb-go/o2cb/internal/sys/reexec"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 

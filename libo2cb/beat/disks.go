@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/o2cb-go/o2cb/internal/reexec"
+	"github.com/o2cb-go/o2cb/internal/sys/reexec"
 )
 
 // Disks reads disks for one command, with one child process for each disk. A disk that hangs blocks only its own

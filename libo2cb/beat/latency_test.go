@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/o2cb-go/o2cb/internal/debugfs"
+	"github.com/o2cb-go/o2cb/internal/sys/debugfs"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )

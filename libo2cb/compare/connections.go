@@ -9,9 +9,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/o2cb-go/o2cb/internal/klog"
-	"github.com/o2cb-go/o2cb/internal/patience"
-	"github.com/o2cb-go/o2cb/internal/procfs"
+	"github.com/o2cb-go/o2cb/internal/sys/klog"
+	"github.com/o2cb-go/o2cb/internal/sys/patience"
+	"github.com/o2cb-go/o2cb/internal/sys/procfs"
 	"github.com/o2cb-go/o2cb/libo2cb/beat"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/o2net"

@@ -13,9 +13,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/o2cb-go/o2cb/internal/debugfs"
-	"github.com/o2cb-go/o2cb/internal/mountsource"
-	"github.com/o2cb-go/o2cb/internal/unitfile"
+	"github.com/o2cb-go/o2cb/internal/mounts/mountsource"
+	"github.com/o2cb-go/o2cb/internal/sys/debugfs"
+	"github.com/o2cb-go/o2cb/internal/sys/unitfile"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/peers"
 	"github.com/o2cb-go/o2cb/libo2cb/stack"

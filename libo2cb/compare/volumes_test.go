@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/o2cb-go/o2cb/internal/mountsource"
+	"github.com/o2cb-go/o2cb/internal/mounts/mountsource"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/peers"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"

@@ -16,7 +16,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/o2cb-go/o2cb/internal/seeds"
+	"github.com/o2cb-go/o2cb/internal/testutil/seeds"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 )
 

@@ -6,9 +6,8 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/o2cb-go/o2cb/internal/widetext"
+	"github.com/o2cb-go/o2cb/internal/sys/textfile"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
-	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
 // Lines reads a text line by line and collects findings. It is a basis for parsers of files other
@@ -30,7 +29,7 @@ func (l *Lines) Each(text string, most int, read func(line string)) {
 		return
 	}
 	text, _ = textfile.Decode(text)
-	nul := widetext.FindNUL(l.Name, text)
+	nul := textfile.FindNUL(l.Name, text)
 	if nul != nil {
 		l.Findings = append(l.Findings, nulFinding(nul))
 	}
@@ -43,7 +42,7 @@ func (l *Lines) Each(text string, most int, read func(line string)) {
 }
 
 // nulFinding returns the one finding for the NUL bytes of a file.
-func nulFinding(nul *widetext.NULError) cluster.Finding {
+func nulFinding(nul *textfile.NULError) cluster.Finding {
 	v := cluster.Violation{Severity: cluster.SeverityError, Code: CodeNUL, Found: nul.Found, Expected: "text", Mend: nul.Fix}
 	return v.At(nul.File, nul.Line, nul.Column)
 }

@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/o2cb-go/o2cb/libo2cb/textfile"
+	"github.com/o2cb-go/o2cb/internal/sys/textfile"
 )
 
 // TestLoadFollowsLinksAsTheKernelDoes compares with what open(2) finds.

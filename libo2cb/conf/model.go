@@ -10,9 +10,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/o2cb-go/o2cb/internal/logtext"
+	"github.com/o2cb-go/o2cb/internal/message/logtext"
+	"github.com/o2cb-go/o2cb/internal/sys/textfile"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
-	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
 // This file is the last phase of parsing. It turns the stanzas of the syntax

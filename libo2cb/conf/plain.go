@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/o2cb-go/o2cb/internal/sys/textfile"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
-	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
 // plain converts the forms that people, editors and web pages produce into the plain form that the

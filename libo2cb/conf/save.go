@@ -7,7 +7,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/o2cb-go/o2cb/libo2cb/textfile"
+	"github.com/o2cb-go/o2cb/internal/sys/textfile"
 )
 
 // Reasons why a save fails. They are wrapped in an *Error.

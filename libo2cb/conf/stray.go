@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/o2cb-go/o2cb/internal/sys/textfile"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
-	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
 // A stray is a node or heartbeat stanza that names a cluster which the file does not have. The

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/o2cb-go/o2cb/internal/sys/textfile"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
-	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
 // This file has the scanner's error paths. Each reports why the C parser would

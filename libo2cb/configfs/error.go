@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/o2cb-go/o2cb/internal/lsm"
+	"github.com/o2cb-go/o2cb/internal/sys/lsm"
 )
 
 // because puts reason and fix into err if it is an *Error caused by errno, and

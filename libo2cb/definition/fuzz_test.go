@@ -8,7 +8,7 @@ import (
 	"testing"
 	"unicode"
 
-	"github.com/o2cb-go/o2cb/libo2cb/textfile"
+	"github.com/o2cb-go/o2cb/internal/sys/textfile"
 )
 
 // FuzzRead holds what must be true of every text: it is read without a panic,

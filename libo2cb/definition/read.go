@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/o2cb-go/o2cb/internal/sys/textfile"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/tree"
-	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
 // Reading has two phases. Package tree parses TOML or JSON into a syntax tree

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/o2cb-go/o2cb/internal/sysctl"
+	"github.com/o2cb-go/o2cb/internal/sys/sysctl"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/o2net"
 )
 

@@ -7,8 +7,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/o2cb-go/o2cb/internal/lsm"
-	"github.com/o2cb-go/o2cb/internal/shellword"
+	"github.com/o2cb-go/o2cb/internal/sys/lsm"
+	"github.com/o2cb-go/o2cb/internal/sys/shellword"
 	"github.com/o2cb-go/o2cb/libo2cb"
 )
 

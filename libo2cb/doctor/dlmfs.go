@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/o2cb-go/o2cb/internal/shellword"
+	"github.com/o2cb-go/o2cb/internal/sys/shellword"
 )
 
 // openDLMFS warns if all users can enter dlmfs, the file system of the

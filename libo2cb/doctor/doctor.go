@@ -37,9 +37,9 @@ import (
 	"os/exec"
 	"path/filepath"
 
-	"github.com/o2cb-go/o2cb/internal/mounthelper"
-	"github.com/o2cb-go/o2cb/internal/problemcode"
-	"github.com/o2cb-go/o2cb/internal/smallfile"
+	"github.com/o2cb-go/o2cb/internal/message/problemcode"
+	"github.com/o2cb-go/o2cb/internal/mounts/mounthelper"
+	"github.com/o2cb-go/o2cb/internal/sys/smallfile"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/fence"

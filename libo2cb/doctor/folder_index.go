@@ -3,7 +3,7 @@
 package doctor
 
 import (
-	"github.com/o2cb-go/o2cb/internal/shellword"
+	"github.com/o2cb-go/o2cb/internal/sys/shellword"
 	"github.com/o2cb-go/o2cb/libo2cb/kernelfault"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/o2cb-go/o2cb/internal/problemcode"
+	"github.com/o2cb-go/o2cb/internal/message/problemcode"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 )
 

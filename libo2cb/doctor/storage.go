@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/o2cb-go/o2cb/internal/blockdev"
+	"github.com/o2cb-go/o2cb/internal/sys/blockdev"
 )
 
 // storage checks that a short stall of a disk does not reset this node. Each layer below a heartbeat must time out

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/o2cb-go/o2cb/internal/hypervisor"
-	"github.com/o2cb-go/o2cb/internal/problemcode"
+	"github.com/o2cb-go/o2cb/internal/message/problemcode"
+	"github.com/o2cb-go/o2cb/internal/sys/hypervisor"
 	"github.com/o2cb-go/o2cb/libo2cb/fence"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 )

@@ -14,7 +14,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/o2cb-go/o2cb/internal/procfs"
+	"github.com/o2cb-go/o2cb/internal/sys/procfs"
 )
 
 // lowestJobSocket is the lowest descriptor number at which o2cb_ctl lock passes its socket to the job.

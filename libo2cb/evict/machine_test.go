@@ -12,8 +12,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/o2cb-go/o2cb/internal/fixture"
-	"github.com/o2cb-go/o2cb/internal/silent"
+	"github.com/o2cb-go/o2cb/internal/sys/silent"
+	"github.com/o2cb-go/o2cb/internal/testutil/fixture"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/stack"
 	"github.com/o2cb-go/o2cb/libo2cb/usage"

@@ -17,8 +17,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/o2cb-go/o2cb/internal/procfs"
-	"github.com/o2cb-go/o2cb/internal/thread"
+	"github.com/o2cb-go/o2cb/internal/sys/procfs"
+	"github.com/o2cb-go/o2cb/internal/sys/thread"
 )
 
 // errMountChanged means that a path does not lead to the mount that the mount table listed.

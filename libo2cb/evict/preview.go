@@ -8,7 +8,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/o2cb-go/o2cb/internal/procfs"
+	"github.com/o2cb-go/o2cb/internal/sys/procfs"
 )
 
 // Preview lists what [Run] would do now, without doing it. Run may do less, because a later action

@@ -11,8 +11,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/o2cb-go/o2cb/internal/procfs"
-	"github.com/o2cb-go/o2cb/internal/shellword"
+	"github.com/o2cb-go/o2cb/internal/sys/procfs"
+	"github.com/o2cb-go/o2cb/internal/sys/shellword"
 )
 
 // serviceOf returns the system service of systemd to which the process in a directory of proc(5) belongs, or "".

@@ -5,7 +5,7 @@ package evict
 import (
 	"testing"
 
-	"github.com/o2cb-go/o2cb/internal/fixture"
+	"github.com/o2cb-go/o2cb/internal/testutil/fixture"
 )
 
 func TestRestartsNameTheUnit(t *testing.T) {

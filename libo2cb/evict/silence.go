@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/internal/sys/patience"
 	"github.com/o2cb-go/o2cb/libo2cb/usage"
 )
 

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/o2cb-go/o2cb/internal/fixture"
+	"github.com/o2cb-go/o2cb/internal/testutil/fixture"
 )
 
 func TestConfirmNeedsDevice(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/o2cb-go/o2cb/internal/logtext"
+	"github.com/o2cb-go/o2cb/internal/message/logtext"
 )
 
 // The nodes of these tests use only locks, on disks without reservations. So only a notice can reset them.

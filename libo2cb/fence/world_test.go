@@ -17,8 +17,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/o2cb-go/o2cb/internal/logtext"
-	"github.com/o2cb-go/o2cb/internal/seeds"
+	"github.com/o2cb-go/o2cb/internal/message/logtext"
+	"github.com/o2cb-go/o2cb/internal/testutil/seeds"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/keys"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/watch"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/liveness"

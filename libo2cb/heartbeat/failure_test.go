@@ -11,8 +11,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/o2cb-go/o2cb/internal/semaphore"
-	"github.com/o2cb-go/o2cb/internal/startlock"
+	"github.com/o2cb-go/o2cb/internal/mounts/startlock"
+	"github.com/o2cb-go/o2cb/internal/sys/semaphore"
 	"github.com/o2cb-go/o2cb/libo2cb/admission"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"

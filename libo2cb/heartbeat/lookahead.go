@@ -13,8 +13,8 @@ import (
 	"errors"
 	"sync"
 
-	"github.com/o2cb-go/o2cb/internal/lockfile"
-	"github.com/o2cb-go/o2cb/internal/reexec"
+	"github.com/o2cb-go/o2cb/internal/sys/lockfile"
+	"github.com/o2cb-go/o2cb/internal/sys/reexec"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/join"

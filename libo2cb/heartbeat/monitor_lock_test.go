@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/o2cb-go/o2cb/internal/semaphore"
+	"github.com/o2cb-go/o2cb/internal/sys/semaphore"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/regiontest"
 )
 

@@ -15,7 +15,7 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/internal/overlap"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/regiontest"
 
-	"github.com/o2cb-go/o2cb/internal/semaphore"
+	"github.com/o2cb-go/o2cb/internal/sys/semaphore"
 )
 
 // started returns a kernel with a running region that has n references.

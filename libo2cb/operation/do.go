@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/o2cb-go/o2cb/internal/lsm"
-	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/internal/sys/lsm"
+	"github.com/o2cb-go/o2cb/internal/sys/patience"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/configfs"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/lastwords"

@@ -12,14 +12,14 @@ import (
 
 	"github.com/sirupsen/logrus"
 
-	"github.com/o2cb-go/o2cb/internal/rootpath"
-	"github.com/o2cb-go/o2cb/internal/smallfile"
+	"github.com/o2cb-go/o2cb/internal/sys/rootpath"
+	"github.com/o2cb-go/o2cb/internal/sys/smallfile"
+	"github.com/o2cb-go/o2cb/internal/sys/textfile"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 	"github.com/o2cb-go/o2cb/libo2cb/configfs"
 	"github.com/o2cb-go/o2cb/libo2cb/plan"
 	"github.com/o2cb-go/o2cb/libo2cb/stack"
-	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
 // This file keeps the kernel and the configuration file in agreement across

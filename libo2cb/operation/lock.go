@@ -13,11 +13,11 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/o2cb-go/o2cb/internal/diskfull"
-	"github.com/o2cb-go/o2cb/internal/lockfile"
-	"github.com/o2cb-go/o2cb/internal/lsm"
-	"github.com/o2cb-go/o2cb/internal/procfs"
-	"github.com/o2cb-go/o2cb/internal/rootpath"
+	"github.com/o2cb-go/o2cb/internal/sys/diskfull"
+	"github.com/o2cb-go/o2cb/internal/sys/lockfile"
+	"github.com/o2cb-go/o2cb/internal/sys/lsm"
+	"github.com/o2cb-go/o2cb/internal/sys/procfs"
+	"github.com/o2cb-go/o2cb/internal/sys/rootpath"
 )
 
 // lockFile makes processes that change the cluster wait for each other. It is never removed,

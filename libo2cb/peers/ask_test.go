@@ -15,8 +15,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/o2cb-go/o2cb/internal/lockfile"
-	"github.com/o2cb-go/o2cb/internal/reexec"
+	"github.com/o2cb-go/o2cb/internal/sys/lockfile"
+	"github.com/o2cb-go/o2cb/internal/sys/reexec"
 )
 
 // TestMain also is the main function of the child processes.

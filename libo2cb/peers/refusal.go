@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/o2cb-go/o2cb/internal/klog"
+	"github.com/o2cb-go/o2cb/internal/sys/klog"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 )
 

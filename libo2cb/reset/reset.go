@@ -26,9 +26,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/o2cb-go/o2cb/internal/logtext"
-	"github.com/o2cb-go/o2cb/internal/patience"
-	"github.com/o2cb-go/o2cb/libo2cb/textfile"
+	"github.com/o2cb-go/o2cb/internal/message/logtext"
+	"github.com/o2cb-go/o2cb/internal/sys/patience"
+	"github.com/o2cb-go/o2cb/internal/sys/textfile"
 )
 
 // Now resets this machine without stopping programs or writing data. It only writes the reason to

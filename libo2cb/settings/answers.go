@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/o2cb-go/o2cb/internal/sys/textfile"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/tree"
-	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
 // Answers holds settings that were entered by a user or read from an answer file. A nil field keeps

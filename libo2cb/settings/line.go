@@ -10,11 +10,10 @@ import (
 
 	"gopkg.in/ini.v1"
 
-	"github.com/o2cb-go/o2cb/internal/lazy"
-	"github.com/o2cb-go/o2cb/internal/widetext"
+	"github.com/o2cb-go/o2cb/internal/sys/lazy"
+	"github.com/o2cb-go/o2cb/internal/sys/textfile"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/tree"
-	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
 // assignment is one line NAME=VALUE.
@@ -44,7 +43,7 @@ func Parse(name string, text []byte) (*Settings, Findings) {
 		return &Settings{}, r.findings
 	}
 	s := r.read(string(text))
-	if widetext.MissingBOM(name, string(text)) != nil {
+	if textfile.MissingBOM(name, string(text)) != nil {
 		return s, r.findings // a rewrite of its line ends would damage it
 	}
 	// The text may be in a form that an editor has produced, such as with
@@ -73,7 +72,7 @@ func (r *reader) read(text string) *Settings {
 
 // lines reads all lines.
 func (r *reader) lines(text string) {
-	nul := widetext.FindNUL(r.file, text)
+	nul := textfile.FindNUL(r.file, text)
 	if nul != nil {
 		r.findings = append(r.findings, tree.NULFinding(CodeNUL, nul))
 	}

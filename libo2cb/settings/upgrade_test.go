@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/o2cb-go/o2cb/internal/fixture"
+	"github.com/o2cb-go/o2cb/internal/testutil/fixture"
 )
 
 func TestLoadDuringUpgrade(t *testing.T) {

@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/o2cb-go/o2cb/internal/recipient"
-	"github.com/o2cb-go/o2cb/internal/rootpath"
-	"github.com/o2cb-go/o2cb/internal/smallfile"
-	"github.com/o2cb-go/o2cb/libo2cb/textfile"
+	"github.com/o2cb-go/o2cb/internal/message/recipient"
+	"github.com/o2cb-go/o2cb/internal/sys/rootpath"
+	"github.com/o2cb-go/o2cb/internal/sys/smallfile"
+	"github.com/o2cb-go/o2cb/internal/sys/textfile"
 )
 
 // webhook is the part of an edit that keeps a URL in O2CB_NOTIFY out of the settings file, which all users can read.

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/o2cb-go/o2cb/internal/smallfile"
+	"github.com/o2cb-go/o2cb/internal/sys/smallfile"
 )
 
 // family returns the modules of O2CB and OCFS2, from the Makefiles below fs/ocfs2. The kernel shows

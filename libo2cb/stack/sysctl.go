@@ -7,9 +7,9 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/o2cb-go/o2cb/internal/shellword"
-	"github.com/o2cb-go/o2cb/internal/smallfile"
-	"github.com/o2cb-go/o2cb/internal/sysctl"
+	"github.com/o2cb-go/o2cb/internal/sys/shellword"
+	"github.com/o2cb-go/o2cb/internal/sys/smallfile"
+	"github.com/o2cb-go/o2cb/internal/sys/sysctl"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 )
 

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/o2cb-go/o2cb/internal/smallfile"
+	"github.com/o2cb-go/o2cb/internal/sys/smallfile"
 )
 
 func TestLoadSetsSysctls(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"runtime"
 	"testing"
 
-	"github.com/o2cb-go/o2cb/internal/fixture"
+	"github.com/o2cb-go/o2cb/internal/testutil/fixture"
 )
 
 const (

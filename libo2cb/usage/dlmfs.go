@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
-	"github.com/o2cb-go/o2cb/internal/procfs"
-	"github.com/o2cb-go/o2cb/internal/smallfile"
+	"github.com/o2cb-go/o2cb/internal/sys/procfs"
+	"github.com/o2cb-go/o2cb/internal/sys/smallfile"
 	"github.com/o2cb-go/o2cb/libo2cb/stack"
 )
 

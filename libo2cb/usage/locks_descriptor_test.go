@@ -5,7 +5,7 @@ package usage
 import (
 	"testing"
 
-	"github.com/o2cb-go/o2cb/internal/procfs"
+	"github.com/o2cb-go/o2cb/internal/sys/procfs"
 )
 
 func TestMayBeLock(t *testing.T) {

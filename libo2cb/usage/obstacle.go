@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/o2cb-go/o2cb/internal/blockdev"
-	"github.com/o2cb-go/o2cb/internal/procfs"
+	"github.com/o2cb-go/o2cb/internal/sys/blockdev"
+	"github.com/o2cb-go/o2cb/internal/sys/procfs"
 )
 
 // Obstacle is a use of the cluster that cannot be ended by force.

@@ -5,7 +5,7 @@ package usage
 import (
 	"testing"
 
-	"github.com/o2cb-go/o2cb/internal/fixture"
+	"github.com/o2cb-go/o2cb/internal/testutil/fixture"
 	"github.com/o2cb-go/o2cb/libo2cb/stack"
 )
 

@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/o2cb-go/o2cb/internal/procfs"
+	"github.com/o2cb-go/o2cb/internal/sys/procfs"
 )
 
 // Waiter is a process that waits in the kernel for a lock that another node holds. No signal

@@ -6,7 +6,7 @@ import (
 	"os"
 	"unsafe"
 
-	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/internal/sys/patience"
 	"golang.org/x/sys/unix"
 )
 

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/o2cb-go/o2cb/internal/blockdev"
+	"github.com/o2cb-go/o2cb/internal/sys/blockdev"
 )
 
 // A replica is a disk below DRBD or a RAID. If their metadata is at the end of the disk, the

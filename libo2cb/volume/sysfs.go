@@ -13,8 +13,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/o2cb-go/o2cb/internal/blockdev"
-	"github.com/o2cb-go/o2cb/internal/procfs"
+	"github.com/o2cb-go/o2cb/internal/sys/blockdev"
+	"github.com/o2cb-go/o2cb/internal/sys/procfs"
 )
 
 // blockDevice holds the attributes of one block device in sysfs.

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
-	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/internal/sys/patience"
 	"github.com/o2cb-go/o2cb/libo2dlm/internal/lockdir"
 	"github.com/o2cb-go/o2cb/libo2dlm/internal/lockfd"
 	"github.com/o2cb-go/o2cb/libo2dlm/internal/lockflag"

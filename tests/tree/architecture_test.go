@@ -39,7 +39,8 @@ func TestArchitecture(t *testing.T) {
 			t.Errorf("%s does not declare the entry point %s", m[1], m[2])
 		}
 	}
-	for _, parent := range []string{"internal", "libo2cb", "o2cb_ctl/internal"} {
+	for _, parent := range []string{"internal", "internal/message", "internal/mounts", "internal/nbd", "internal/sys",
+		"internal/testutil", "libo2cb", "o2cb_ctl/internal"} {
 		entries, err := os.ReadDir(root + parent)
 		if err != nil {
 			t.Fatal(err)

@@ -16,7 +16,7 @@ import (
 var floors = map[string][][]string{
 	"o2cb_ctl/internal": {
 		{"cli", "cli/getopt"}, // any program of this binary
-		{"apparmor", "barrier", "copies"},
+		{"apparmor", "barrier", "copies", "migrate"},
 		{"child", "daemon", "guesthook", "lockfault", "ssh"},
 		{"postmortem", "provision", "shutdown", "supervise", "verdict"}, // logic, which knows no flags
 		{"notify"}, // uses the verdict
@@ -29,9 +29,15 @@ var floors = map[string][][]string{
 		{"cmd/service", "cmd/legacy"}, // which do what several verbs do
 		{"cmd/complete"},
 	},
+	"internal": {
+		{"sys"}, // imports only itself
+		{"dlmfs", "libvirt", "message", "nbd"},
+		{"mounts"},
+		{"testutil"},
+	},
 	"libo2cb": {
 		{"cluster", "internal"},
-		{"volume", "kernelfault", "textfile"},
+		{"volume", "kernelfault"},
 		{"conf", "settings", "definition"},
 		{"beat", "plan", "configfs", "stack", "reset"},
 		{"admission", "fence", "fencefile", "stall"},

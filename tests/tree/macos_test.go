@@ -60,7 +60,7 @@ func TestLibrariesOnMacOS(t *testing.T) {
 		}
 		config := types.Config{Importer: checked, IgnoreFuncBodies: !strings.HasPrefix(p.ImportPath, "github.com/o2cb-go/")}
 		if checked[p.ImportPath], err = config.Check(p.ImportPath, positions, sources, nil); err != nil {
-			t.Fatalf("%v; take the names that only Linux has from internal/linux", err)
+			t.Fatalf("%v; take the names that only Linux has from internal/sys/linux", err)
 		}
 	}
 }

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	problemList      = "internal/problemcode/codes.txt"
+	problemList      = "internal/message/problemcode/codes.txt"
 	problemPage      = "docs/schema/problems.md"
 	renewProblemPage = "UPDATE_SCHEMA=1 go -C tests test ./tree -run TestProblemPage"
 )

@@ -45,7 +45,7 @@ func TestNoDecisionReadsASentence(t *testing.T) {
 		}
 	}
 	for _, found := range all.ownSentences() {
-		t.Errorf("%s; use a field, an error or a code (internal/problemcode), or share the sentence (internal/logtext)", found)
+		t.Errorf("%s; use a field, an error or a code (internal/message/problemcode), or share the sentence (internal/message/logtext)", found)
 	}
 }
 

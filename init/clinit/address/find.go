@@ -17,7 +17,7 @@ import (
 	"github.com/mdlayher/netlink"
 	"golang.org/x/sys/unix"
 
-	"github.com/o2cb-go/o2cb/internal/ifaddr"
+	"github.com/o2cb-go/o2cb/internal/sys/netif"
 	"github.com/o2cb-go/o2cb/libo2cb/configfs"
 	"github.com/o2cb-go/o2cb/libo2cb/operation"
 )
@@ -97,7 +97,7 @@ type network struct {
 
 // networks returns the addresses of the interfaces whose network contains a.
 func networks(a netip.Addr, links []net.Interface) (found []network, err error) {
-	all, err := ifaddr.ByIndex()
+	all, err := netif.ByIndex()
 	if err != nil {
 		return nil, err
 	}

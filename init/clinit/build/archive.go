@@ -16,9 +16,9 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
-	"github.com/o2cb-go/o2cb/internal/recipient"
-	"github.com/o2cb-go/o2cb/internal/rootpath"
-	"github.com/o2cb-go/o2cb/internal/smallfile"
+	"github.com/o2cb-go/o2cb/internal/message/recipient"
+	"github.com/o2cb-go/o2cb/internal/sys/rootpath"
+	"github.com/o2cb-go/o2cb/internal/sys/smallfile"
 	"github.com/o2cb-go/o2cb/libo2cb/fencefile"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 )

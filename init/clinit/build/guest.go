@@ -15,12 +15,12 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/internal/libvirt/guestlock"
-	"github.com/o2cb-go/o2cb/internal/rootpath"
-	"github.com/o2cb-go/o2cb/internal/shellword"
-	"github.com/o2cb-go/o2cb/internal/trust"
+	"github.com/o2cb-go/o2cb/internal/sys/rootpath"
+	"github.com/o2cb-go/o2cb/internal/sys/shellword"
+	"github.com/o2cb-go/o2cb/internal/sys/textfile"
+	"github.com/o2cb-go/o2cb/internal/sys/trust"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
-	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
 // This file copies the definitions of guests between nodes. The table names their paths, and root writes them. So

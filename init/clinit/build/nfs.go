@@ -12,7 +12,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/o2cb-go/o2cb/internal/rootpath"
+	"github.com/o2cb-go/o2cb/internal/sys/rootpath"
 )
 
 // An NFS package is an NFS service that hanfs runs. Each has one file, /etc/hanfs/NAME.conf. This file reads,

@@ -8,10 +8,10 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/access"
-	"github.com/o2cb-go/o2cb/internal/recipient"
-	"github.com/o2cb-go/o2cb/internal/rootpath"
+	"github.com/o2cb-go/o2cb/internal/message/recipient"
+	"github.com/o2cb-go/o2cb/internal/sys/rootpath"
+	"github.com/o2cb-go/o2cb/internal/sys/textfile"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
-	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
 // HideSecrets corrects the files of the machine below root that an editor or an earlier version has left readable:

@@ -15,8 +15,8 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/o2cb-go/o2cb/internal/lazy"
-	"github.com/o2cb-go/o2cb/internal/shellword"
+	"github.com/o2cb-go/o2cb/internal/sys/lazy"
+	"github.com/o2cb-go/o2cb/internal/sys/shellword"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 )
 

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/o2cb-go/o2cb/internal/lazy"
+	"github.com/o2cb-go/o2cb/internal/sys/lazy"
+	"github.com/o2cb-go/o2cb/internal/sys/textfile"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
-	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
 // This file examines the shell commands of lines. It does not parse the shell's syntax, but matches common forms with

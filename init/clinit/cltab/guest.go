@@ -12,8 +12,8 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/o2cb-go/o2cb/internal/sys/textfile"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
-	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
 // The setting "guest" makes a libvirt virtual machine a cluster group. The parser generates all lines of that group:

@@ -13,8 +13,8 @@ import (
 	"unicode/utf16"
 
 	"github.com/o2cb-go/o2cb/init/clinit/internal/malformed"
+	"github.com/o2cb-go/o2cb/internal/sys/textfile"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
-	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
 // sample has each kind of line.

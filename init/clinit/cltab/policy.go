@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/o2cb-go/o2cb/internal/sys/textfile"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
-	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
 // This file parses the settings that say where a cluster group runs (see policyForms), and the setting "after", which

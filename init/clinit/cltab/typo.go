@@ -9,9 +9,9 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/o2cb-go/o2cb/internal/sys/textfile"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
-	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
 // An unknown setting is normally only a warning, so that an older daemon can use a newer table. But ignoring a

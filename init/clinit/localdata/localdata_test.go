@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
-	"github.com/o2cb-go/o2cb/internal/fixture"
+	"github.com/o2cb-go/o2cb/internal/testutil/fixture"
 )
 
 // The IDs of the mounts in mountTable.

@@ -11,10 +11,10 @@ import (
 	"syscall"
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
-	"github.com/o2cb-go/o2cb/init/clinit/process"
-	"github.com/o2cb-go/o2cb/internal/procfs"
-	"github.com/o2cb-go/o2cb/internal/smallfile"
-	"github.com/o2cb-go/o2cb/internal/unitfile"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/process"
+	"github.com/o2cb-go/o2cb/internal/sys/procfs"
+	"github.com/o2cb-go/o2cb/internal/sys/smallfile"
+	"github.com/o2cb-go/o2cb/internal/sys/unitfile"
 )
 
 // This file finds the processes of a group by their cgroups, and the local files that they use.

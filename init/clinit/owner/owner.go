@@ -24,7 +24,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/clinit/internal/news"
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
-	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/internal/sys/patience"
 	"github.com/o2cb-go/o2cb/libo2dlm"
 )
 

@@ -14,8 +14,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/o2cb-go/o2cb/internal/ifaddr"
-	"github.com/o2cb-go/o2cb/internal/ping"
+	"github.com/o2cb-go/o2cb/internal/sys/netif"
+	"github.com/o2cb-go/o2cb/internal/sys/ping"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 )
@@ -77,7 +77,7 @@ func (w *Witness) reload(ctx context.Context, now time.Time) {
 // resolveTargets finds the addresses of the known connections and of the other nodes.
 func (cfg *probeConfig) resolveTargets(ctx context.Context, prev *probeConfig, warn func(string, ...any)) {
 	own := make(map[netip.Addr]string) // addresses that cannot serve as known connections
-	all, _ := ifaddr.All()             // after an error there are none
+	all, _ := netif.All()              // after an error there are none
 	for _, p := range all {
 		own[p.Addr()] = "this machine"
 	}

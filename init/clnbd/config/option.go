@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/o2cb-go/o2cb/init/clnbd/identity"
-	"github.com/o2cb-go/o2cb/libo2cb/textfile"
+	"github.com/o2cb-go/o2cb/init/clnbd/internal/identity"
+	"github.com/o2cb-go/o2cb/internal/sys/textfile"
 )
 
 // This file has the options of client and server lines. Its tables also list the options of ENBD, nbd-client and

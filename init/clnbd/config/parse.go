@@ -10,10 +10,10 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/o2cb-go/o2cb/internal/lazy"
+	"github.com/o2cb-go/o2cb/internal/sys/lazy"
+	"github.com/o2cb-go/o2cb/internal/sys/textfile"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
-	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
 // MaxSize is the maximum size of a configuration in bytes.

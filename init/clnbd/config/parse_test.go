@@ -12,8 +12,8 @@ import (
 	"time"
 	"unicode/utf16"
 
+	"github.com/o2cb-go/o2cb/internal/sys/textfile"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
-	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
 // sample has each kind of line.

@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/internal/libvirt/guestlock"
-	"github.com/o2cb-go/o2cb/internal/shellword"
-	"github.com/o2cb-go/o2cb/internal/trust"
+	"github.com/o2cb-go/o2cb/internal/sys/shellword"
+	"github.com/o2cb-go/o2cb/internal/sys/trust"
 )
 
 // This file decides whether a boot could lose data, because the guest would write to an image that lacks its latest

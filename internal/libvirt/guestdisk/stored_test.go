@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/internal/libvirt/guestlock"
-	"github.com/o2cb-go/o2cb/internal/stored"
+	"github.com/o2cb-go/o2cb/internal/testutil/stored"
 )
 
 func TestStoredLastStart(t *testing.T) {

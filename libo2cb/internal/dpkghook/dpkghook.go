@@ -9,7 +9,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/o2cb-go/o2cb/internal/rootpath"
+	"github.com/o2cb-go/o2cb/internal/sys/rootpath"
 )
 
 const (

@@ -16,11 +16,10 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/o2cb-go/o2cb/internal/lazy"
-	"github.com/o2cb-go/o2cb/internal/rootpath"
-	"github.com/o2cb-go/o2cb/internal/trust"
-	"github.com/o2cb-go/o2cb/internal/widetext"
-	"github.com/o2cb-go/o2cb/libo2cb/textfile"
+	"github.com/o2cb-go/o2cb/internal/sys/lazy"
+	"github.com/o2cb-go/o2cb/internal/sys/rootpath"
+	"github.com/o2cb-go/o2cb/internal/sys/textfile"
+	"github.com/o2cb-go/o2cb/internal/sys/trust"
 )
 
 // This file reads a node's fence file: one line agent=NAME, and the agent's parameters as name=value lines. The file
@@ -156,7 +155,7 @@ func lines(saved string) []string {
 
 // parse reads the text of a node's file.
 func parse(path, saved string) (*Device, error) {
-	if nul := widetext.FindNUL(path, widetext.Decode(saved)); nul != nil {
+	if nul := textfile.FindNUL(path, textfile.DecodeWide(saved)); nul != nil {
 		return nil, nul
 	}
 	d := &Device{Path: path}

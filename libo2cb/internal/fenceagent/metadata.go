@@ -12,7 +12,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/o2cb-go/o2cb/libo2cb/textfile"
+	"github.com/o2cb-go/o2cb/internal/sys/textfile"
 )
 
 // This file reads the XML that an agent prints for the action "metadata", and compares the names of parameters.

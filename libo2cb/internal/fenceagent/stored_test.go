@@ -6,7 +6,7 @@ import (
 	"maps"
 	"testing"
 
-	"github.com/o2cb-go/o2cb/internal/stored"
+	"github.com/o2cb-go/o2cb/internal/testutil/stored"
 )
 
 func TestStoredFile(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/o2cb-go/o2cb/internal/stored"
+	"github.com/o2cb-go/o2cb/internal/testutil/stored"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/mdlayher/netlink"
 
-	"github.com/o2cb-go/o2cb/internal/sockdiag"
+	"github.com/o2cb-go/o2cb/internal/sys/sockdiag"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 )
 

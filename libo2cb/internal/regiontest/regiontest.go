@@ -9,7 +9,7 @@ import (
 	"hash/crc32"
 	"testing"
 
-	"github.com/o2cb-go/o2cb/internal/semaphore"
+	"github.com/o2cb-go/o2cb/internal/sys/semaphore"
 )
 
 // New returns a region name that nothing else on this machine uses, and removes its semaphores when

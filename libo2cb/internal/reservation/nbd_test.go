@@ -12,9 +12,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/o2cb-go/o2cb/internal/control"
-	"github.com/o2cb-go/o2cb/internal/nbdfence"
-	"github.com/o2cb-go/o2cb/internal/silent"
+	"github.com/o2cb-go/o2cb/internal/nbd/nbdfence"
+	"github.com/o2cb-go/o2cb/internal/sys/control"
+	"github.com/o2cb-go/o2cb/internal/sys/silent"
 )
 
 // nbdMachine returns the disk below a logical volume on a partition of nbd0, and the supervisor's socket.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/o2cb-go/o2cb/internal/blockdev"
+	"github.com/o2cb-go/o2cb/internal/sys/blockdev"
 )
 
 func TestPreemptAbortsExceptOnLIO(t *testing.T) {

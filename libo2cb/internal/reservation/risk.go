@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/o2cb-go/o2cb/internal/blockdev"
-	"github.com/o2cb-go/o2cb/internal/hypervisor"
-	"github.com/o2cb-go/o2cb/internal/smallfile"
+	"github.com/o2cb-go/o2cb/internal/sys/blockdev"
+	"github.com/o2cb-go/o2cb/internal/sys/hypervisor"
+	"github.com/o2cb-go/o2cb/internal/sys/smallfile"
 )
 
 // Risk returns how a healthy machine could lose its key on this disk, or nil. It reads only sysfs and procfs.

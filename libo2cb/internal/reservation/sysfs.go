@@ -10,7 +10,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/o2cb-go/o2cb/internal/blockdev"
+	"github.com/o2cb-go/o2cb/internal/sys/blockdev"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 

@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/o2cb-go/o2cb/libo2cb/textfile"
+	"github.com/o2cb-go/o2cb/internal/sys/textfile"
 )
 
 // maxDepth bounds how deep values are nested; a definition of clusters needs five levels.

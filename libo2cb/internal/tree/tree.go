@@ -15,9 +15,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/o2cb-go/o2cb/internal/widetext"
+	"github.com/o2cb-go/o2cb/internal/sys/textfile"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
-	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
 // Codes of the faults that any such text can have.
@@ -107,7 +106,7 @@ func Read(name, text string, limit int, what string) (r *Reader, root *Node) {
 	if err == nil {
 		return r, root
 	}
-	if nul := widetext.FindNUL(name, plain); nul != nil {
+	if nul := textfile.FindNUL(name, plain); nul != nil {
 		r.Findings = append(r.Findings, NULFinding(CodeSyntax, nul))
 		return r, nil
 	}
@@ -130,7 +129,7 @@ func Fault(code cluster.Code, found, expected, fix string) cluster.Violation {
 }
 
 // NULFinding returns the one finding for the NUL bytes of a file.
-func NULFinding(code cluster.Code, nul *widetext.NULError) cluster.Finding {
+func NULFinding(code cluster.Code, nul *textfile.NULError) cluster.Finding {
 	return Fault(code, nul.Found, "text", nul.Fix).At(nul.File, nul.Line, nul.Column)
 }
 

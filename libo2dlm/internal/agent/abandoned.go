@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
-	"github.com/o2cb-go/o2cb/internal/linux"
+	"github.com/o2cb-go/o2cb/internal/sys/linux"
 	"github.com/o2cb-go/o2cb/libo2dlm/internal/lockdir"
 )
 

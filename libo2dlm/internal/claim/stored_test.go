@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
-	"github.com/o2cb-go/o2cb/internal/stored"
+	"github.com/o2cb-go/o2cb/internal/testutil/stored"
 	"github.com/o2cb-go/o2cb/libo2dlm/internal/lockfd"
 )
 

@@ -22,7 +22,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
-	"github.com/o2cb-go/o2cb/internal/linux"
+	"github.com/o2cb-go/o2cb/internal/sys/linux"
 )
 
 // Mode is the mode of a lock. Its values equal the values of libo2dlm.Level.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/o2cb-go/o2cb/internal/seeds"
+	"github.com/o2cb-go/o2cb/internal/testutil/seeds"
 )
 
 const maxNodes, maxProcesses = 3, 4

@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
-	"github.com/o2cb-go/o2cb/internal/linux"
+	"github.com/o2cb-go/o2cb/internal/sys/linux"
 )
 
 // Raise raises the floor to token if it is lower, and returns it. The file at path stores the floor

@@ -9,9 +9,9 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/o2cb-go/o2cb/internal/reexec"
-	"github.com/o2cb-go/o2cb/internal/rootpath"
-	"github.com/o2cb-go/o2cb/internal/smallfile"
+	"github.com/o2cb-go/o2cb/internal/sys/reexec"
+	"github.com/o2cb-go/o2cb/internal/sys/rootpath"
+	"github.com/o2cb-go/o2cb/internal/sys/smallfile"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/beat"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"

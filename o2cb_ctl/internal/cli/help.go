@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/o2cb-go/o2cb/libo2cb/textfile"
+	"github.com/o2cb-go/o2cb/internal/sys/textfile"
 )
 
 // setHelp gives a command and its subcommands the help that the programs of this binary share.

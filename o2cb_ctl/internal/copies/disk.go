@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"github.com/o2cb-go/o2cb/init/clnbd/config"
-	"github.com/o2cb-go/o2cb/internal/blockdev"
-	"github.com/o2cb-go/o2cb/internal/diskserver"
-	"github.com/o2cb-go/o2cb/internal/smallfile"
+	"github.com/o2cb-go/o2cb/internal/nbd/diskserver"
+	"github.com/o2cb-go/o2cb/internal/sys/blockdev"
+	"github.com/o2cb-go/o2cb/internal/sys/smallfile"
 )
 
 // This file tells whether two devices that hold the same volume are one disk. It reads no disk.

@@ -5,7 +5,7 @@ package daemon
 import (
 	"golang.org/x/sys/unix"
 
-	"github.com/o2cb-go/o2cb/internal/smallfile"
+	"github.com/o2cb-go/o2cb/internal/sys/smallfile"
 )
 
 // DropPriority gives up the priority that a job inherits from fencing. The process must lead its own group, so that

@@ -8,7 +8,7 @@ import (
 
 	systemd "github.com/coreos/go-systemd/v22/daemon"
 
-	"github.com/o2cb-go/o2cb/internal/mountunit"
+	"github.com/o2cb-go/o2cb/internal/mounts/mountunit"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 )
 

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/internal/libvirt/guestlock"
-	"github.com/o2cb-go/o2cb/internal/smallfile"
-	"github.com/o2cb-go/o2cb/internal/trust"
+	"github.com/o2cb-go/o2cb/internal/sys/smallfile"
+	"github.com/o2cb-go/o2cb/internal/sys/trust"
 )
 
 // This file keeps the firmware state of a guest, which is its TPM and its UEFI variables, available to all hosts.

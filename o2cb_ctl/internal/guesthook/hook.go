@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/internal/libvirt/guestlock"
-	"github.com/o2cb-go/o2cb/internal/smallfile"
+	"github.com/o2cb-go/o2cb/internal/sys/smallfile"
 )
 
 // This file handles the calls of libvirt. A start calls "prepare", "start" and "started". An incoming migration

@@ -33,12 +33,12 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/libvirt/guestlock"
-	"github.com/o2cb-go/o2cb/internal/lockfile"
-	"github.com/o2cb-go/o2cb/internal/patience"
-	"github.com/o2cb-go/o2cb/internal/procfs"
-	"github.com/o2cb-go/o2cb/internal/reexec"
-	"github.com/o2cb-go/o2cb/internal/rootpath"
-	"github.com/o2cb-go/o2cb/internal/smallfile"
+	"github.com/o2cb-go/o2cb/internal/sys/lockfile"
+	"github.com/o2cb-go/o2cb/internal/sys/patience"
+	"github.com/o2cb-go/o2cb/internal/sys/procfs"
+	"github.com/o2cb-go/o2cb/internal/sys/reexec"
+	"github.com/o2cb-go/o2cb/internal/sys/rootpath"
+	"github.com/o2cb-go/o2cb/internal/sys/smallfile"
 )
 
 // Host is a machine that runs guests. None of its methods needs libvirtd to be running.

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/internal/libvirt/guestlock"
-	"github.com/o2cb-go/o2cb/internal/lsm"
-	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/internal/sys/lsm"
+	"github.com/o2cb-go/o2cb/internal/sys/patience"
 )
 
 // This file is what the installation and the removal of the program do with the hook.

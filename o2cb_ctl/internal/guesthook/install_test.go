@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/o2cb-go/o2cb/internal/libvirt/guestlock"
-	"github.com/o2cb-go/o2cb/internal/reexec"
+	"github.com/o2cb-go/o2cb/internal/sys/reexec"
 )
 
 // install does what an installation or an upgrade does.

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/libvirt/guestlock"
-	"github.com/o2cb-go/o2cb/internal/usertest"
+	"github.com/o2cb-go/o2cb/internal/testutil/usertest"
 	"github.com/o2cb-go/o2cb/libo2cb/doctor"
 )
 

@@ -15,9 +15,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/o2cb-go/o2cb/internal/fixture"
 	"github.com/o2cb-go/o2cb/internal/libvirt/guestlock"
-	"github.com/o2cb-go/o2cb/internal/reexec"
+	"github.com/o2cb-go/o2cb/internal/sys/reexec"
+	"github.com/o2cb-go/o2cb/internal/testutil/fixture"
 )
 
 // world is a directory that its hosts take for an OCFS2 volume. flock works between processes as

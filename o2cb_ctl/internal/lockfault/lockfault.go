@@ -24,8 +24,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/o2cb-go/o2cb/internal/patience"
-	"github.com/o2cb-go/o2cb/internal/procfs"
+	"github.com/o2cb-go/o2cb/internal/sys/patience"
+	"github.com/o2cb-go/o2cb/internal/sys/procfs"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/doctor"
 	"github.com/o2cb-go/o2cb/libo2cb/stack"

@@ -10,8 +10,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
-	"github.com/o2cb-go/o2cb/internal/procfs"
-	"github.com/o2cb-go/o2cb/internal/shellword"
+	"github.com/o2cb-go/o2cb/internal/sys/procfs"
+	"github.com/o2cb-go/o2cb/internal/sys/shellword"
 )
 
 // readerAfter is how long a foreign reader may wait before it is reported.

@@ -12,9 +12,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/o2cb-go/o2cb/internal/procfs"
-	"github.com/o2cb-go/o2cb/internal/smallfile"
-	"github.com/o2cb-go/o2cb/internal/thread"
+	"github.com/o2cb-go/o2cb/internal/sys/procfs"
+	"github.com/o2cb-go/o2cb/internal/sys/smallfile"
+	"github.com/o2cb-go/o2cb/internal/sys/thread"
 )
 
 // sleeper is a thread that sleeps in an open or an unlink of a lock.

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/o2cb-go/o2cb/internal/recipient"
+	"github.com/o2cb-go/o2cb/internal/message/recipient"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/verdict"
 )
 

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit"
-	"github.com/o2cb-go/o2cb/internal/problemcode"
-	"github.com/o2cb-go/o2cb/internal/seeds"
+	"github.com/o2cb-go/o2cb/internal/message/problemcode"
+	"github.com/o2cb-go/o2cb/internal/testutil/seeds"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/doctor"
 	"github.com/o2cb-go/o2cb/libo2cb/fence"

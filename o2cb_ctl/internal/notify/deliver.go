@@ -18,9 +18,9 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/o2cb-go/o2cb/internal/diskfull"
-	"github.com/o2cb-go/o2cb/internal/recipient"
-	"github.com/o2cb-go/o2cb/internal/smallfile"
+	"github.com/o2cb-go/o2cb/internal/message/recipient"
+	"github.com/o2cb-go/o2cb/internal/sys/diskfull"
+	"github.com/o2cb-go/o2cb/internal/sys/smallfile"
 )
 
 // This file hands a message to its recipient: a webhook, sendmail or a command.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/o2cb-go/o2cb/internal/lazy"
+	"github.com/o2cb-go/o2cb/internal/sys/lazy"
 )
 
 // This file shortens the timeline of "o2cb_ctl history". It drops routine steps, drops the messages that merely

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/o2cb-go/o2cb/internal/logtext"
+	"github.com/o2cb-go/o2cb/internal/message/logtext"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/postmortem/logline"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/o2cb-go/o2cb/internal/seeds"
+	"github.com/o2cb-go/o2cb/internal/testutil/seeds"
 )
 
 // foreign are lines of other programs, which quote the kernel.

@@ -17,10 +17,9 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/build"
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/init/hanfs"
-	"github.com/o2cb-go/o2cb/internal/widetext"
+	"github.com/o2cb-go/o2cb/internal/sys/textfile"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
-	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/machine"
 )
 
@@ -188,7 +187,7 @@ func readInput(in io.Reader) (input Input, err error) {
 			maxInput>>20)
 	}
 	text, _ := textfile.Decode(string(saved))
-	if nul := widetext.FindNUL("standard input", text); nul != nil {
+	if nul := textfile.FindNUL("standard input", text); nul != nil {
 		return input, nul
 	}
 	if offset, err := decodeStrictly(text, &input); err != nil {

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/o2cb-go/o2cb/internal/pacemaker"
+	"github.com/o2cb-go/o2cb/internal/message/pacemaker"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/machine"
 )

@@ -6,7 +6,7 @@ import (
 	"cmp"
 	"context"
 
-	"github.com/o2cb-go/o2cb/internal/lsm"
+	"github.com/o2cb-go/o2cb/internal/sys/lsm"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/machine"
 )
 

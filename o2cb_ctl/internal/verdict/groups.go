@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/o2cb-go/o2cb/init/clinit"
-	"github.com/o2cb-go/o2cb/internal/problemcode"
+	"github.com/o2cb-go/o2cb/internal/message/problemcode"
 	"github.com/o2cb-go/o2cb/libo2cb/doctor"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/clinit"
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
-	"github.com/o2cb-go/o2cb/internal/latemount"
+	"github.com/o2cb-go/o2cb/internal/mounts/latemount"
 	"github.com/o2cb-go/o2cb/libo2cb"
 )
 

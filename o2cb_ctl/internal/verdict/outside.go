@@ -15,8 +15,8 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit"
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/init/clinit/group"
-	"github.com/o2cb-go/o2cb/internal/ping"
-	"github.com/o2cb-go/o2cb/internal/problemcode"
+	"github.com/o2cb-go/o2cb/internal/message/problemcode"
+	"github.com/o2cb-go/o2cb/internal/sys/ping"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/doctor"
 )

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/internal/sys/patience"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/peers"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/child"

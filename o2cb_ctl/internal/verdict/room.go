@@ -3,7 +3,7 @@
 package verdict
 
 import (
-	"github.com/o2cb-go/o2cb/internal/problemcode"
+	"github.com/o2cb-go/o2cb/internal/message/problemcode"
 	"github.com/o2cb-go/o2cb/libo2cb/doctor"
 )
 

@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/o2cb-go/o2cb/internal/problemcode"
-	"github.com/o2cb-go/o2cb/internal/unitfile"
+	"github.com/o2cb-go/o2cb/internal/message/problemcode"
+	"github.com/o2cb-go/o2cb/internal/sys/unitfile"
 	"github.com/o2cb-go/o2cb/libo2cb/doctor"
 )
 

@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/o2cb-go/o2cb/internal/usertest"
+	"github.com/o2cb-go/o2cb/internal/testutil/usertest"
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
 	"github.com/o2cb-go/o2cb/tests/harness/repo"
 	"github.com/o2cb-go/o2cb/tests/harness/rig"

@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/o2cb-go/o2cb/internal/shellword"
+	"github.com/o2cb-go/o2cb/internal/sys/shellword"
 	"github.com/o2cb-go/o2cb/tests/harness/lab/internal/wire"
 )
 

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/o2cb-go/o2cb/init/clnbd/export"
+	"github.com/o2cb-go/o2cb/internal/nbd/nbdclient"
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
 )
 
@@ -22,7 +22,7 @@ func request(args []string) int {
 			fmt.Fprintln(os.Stderr, err)
 			return 1
 		}
-		_, err = export.Negotiate(conn, "data")
+		_, err = nbdclient.Negotiate(conn, "data")
 		_ = conn.Close()
 		if err != nil {
 			fmt.Fprintln(os.Stderr, err)

@@ -20,7 +20,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/o2cb-go/o2cb/init/clnbd/export"
+	"github.com/o2cb-go/o2cb/internal/nbd/nbdclient"
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
 )
 
@@ -131,7 +131,7 @@ func writeToFlaky(fua bool) (acknowledged map[int64][]byte, failed int) {
 		all.Go(func() {
 			conn := must(net.Dial("tcp", "127.0.0.1:10809"))
 			defer conn.Close()
-			must(export.Negotiate(conn, "data"))
+			must(nbdclient.Negotiate(conn, "data"))
 			for reply := make([]byte, 16); ; {
 				n := sizes[rand.N(len(sizes))]
 				at := next.Add(n) - n

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/o2cb-go/o2cb/init/clnbd/export"
+	"github.com/o2cb-go/o2cb/internal/nbd/nbdclient"
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
 	"github.com/o2cb-go/o2cb/tests/harness/rig"
 )
@@ -120,7 +120,7 @@ func stranger(args []string) int {
 	}
 	defer conn.Close()
 	through := &struct{ io.ReadWriter }{conn}
-	e, err := export.NegotiateTLS(through, "data", func() error {
+	e, err := nbdclient.NegotiateTLS(through, "data", func() error {
 		t := tls.Client(conn, &tls.Config{InsecureSkipVerify: true})
 		through.ReadWriter = t
 		return t.Handshake()

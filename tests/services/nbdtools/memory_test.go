@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/o2cb-go/o2cb/init/clnbd/export"
+	"github.com/o2cb-go/o2cb/internal/nbd/nbdclient"
 	"github.com/o2cb-go/o2cb/tests/harness/rig"
 )
 
@@ -49,7 +49,7 @@ func TestMemory(t *testing.T) {
 		conn := must(dialer.Dial("tcp", "127.0.0.1:"+port))
 		t.Cleanup(func() { conn.Close() })
 		_ = conn.SetDeadline(time.Now().Add(patience))
-		must(export.Negotiate(conn, "data"))
+		must(nbdclient.Negotiate(conn, "data"))
 		read := make([]byte, 28)
 		binary.BigEndian.PutUint32(read, 0x25609513)
 		binary.BigEndian.PutUint32(read[24:], uint32(size))

@@ -20,7 +20,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/o2cb-go/o2cb/init/clnbd/export"
+	"github.com/o2cb-go/o2cb/internal/nbd/nbdclient"
 	"github.com/o2cb-go/o2cb/tests/harness/rig"
 )
 
@@ -137,7 +137,7 @@ func (l load) measure(b *testing.B, port string) float64 {
 	conn := must(net.Dial("tcp", "127.0.0.1:"+port))
 	defer conn.Close()
 	_ = conn.SetDeadline(time.Now().Add(patience))
-	must(export.Negotiate(conn, "data"))
+	must(nbdclient.Negotiate(conn, "data"))
 	be := binary.BigEndian
 	request := make([]byte, 28)
 	be.PutUint32(request, 0x25609513)

@@ -25,7 +25,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/init/clinit/group"
-	"github.com/o2cb-go/o2cb/init/clinit/process"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/process"
 )
 
 // Options connect an engine to its caller.

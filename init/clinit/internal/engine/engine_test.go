@@ -8,7 +8,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/init/clinit/group"
-	"github.com/o2cb-go/o2cb/internal/silent"
+	"github.com/o2cb-go/o2cb/internal/sys/silent"
 )
 
 // TestSlowStartOfCheck: a node whose kernel sees no overload knows it by the start of a check.

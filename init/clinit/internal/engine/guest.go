@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/group"
-	"github.com/o2cb-go/o2cb/init/clinit/process"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/process"
 	"github.com/o2cb-go/o2cb/internal/libvirt/guestlock"
-	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/internal/sys/patience"
 )
 
 // Migrate begins a live migration of a group's guest.

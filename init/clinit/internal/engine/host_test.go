@@ -12,8 +12,8 @@ import (
 
 	"github.com/sirupsen/logrus"
 
-	"github.com/o2cb-go/o2cb/internal/fixture"
-	"github.com/o2cb-go/o2cb/internal/procfs"
+	"github.com/o2cb-go/o2cb/internal/sys/procfs"
+	"github.com/o2cb-go/o2cb/internal/testutil/fixture"
 )
 
 // If the record is lost and a process survives SIGKILL, no line starts. The test simulates that process with a zombie.

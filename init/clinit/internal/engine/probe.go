@@ -15,8 +15,8 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/group"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/lastmessage"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/probe"
-	"github.com/o2cb-go/o2cb/init/clinit/process"
-	"github.com/o2cb-go/o2cb/internal/reexec"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/process"
+	"github.com/o2cb-go/o2cb/internal/sys/reexec"
 )
 
 // prober runs the checks of URLs and ports inside the daemon. A process for each would cost twenty times as much.

@@ -11,7 +11,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/init/clinit/group"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/lastmessage"
-	"github.com/o2cb-go/o2cb/init/clinit/process"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/process"
 )
 
 // This file passes the actions of the groups to the Machine, and the Machine's events back to the groups. It also

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/group"
-	"github.com/o2cb-go/o2cb/init/clinit/process"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/process"
 )
 
 // Other programs start units and remove addresses, and background processes die. So the engine surveys the machine:

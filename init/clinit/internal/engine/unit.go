@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/group"
-	"github.com/o2cb-go/o2cb/init/clinit/process"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/process"
 )
 
 // Restarting is called by package unit when systemd or a package restarts a unit.

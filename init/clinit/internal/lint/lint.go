@@ -23,12 +23,12 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/init/clinit/group"
-	"github.com/o2cb-go/o2cb/internal/fstab"
-	"github.com/o2cb-go/o2cb/internal/lazy"
-	"github.com/o2cb-go/o2cb/internal/pacemaker"
+	"github.com/o2cb-go/o2cb/internal/message/pacemaker"
+	"github.com/o2cb-go/o2cb/internal/mounts/fstab"
+	"github.com/o2cb-go/o2cb/internal/sys/lazy"
+	"github.com/o2cb-go/o2cb/internal/sys/textfile"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
-	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 )
 
 // Check returns the warnings about a table. It looks up the types of file systems on the machine below root.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/o2cb-go/o2cb/init/clinit/board"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/board"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/split"
 )
 

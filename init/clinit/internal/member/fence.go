@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/internal/sys/patience"
 )
 
 // The last owner of a group may only be paused. So a lease that this node acquires is Unfenced until a fence has

@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/o2cb-go/o2cb/internal/reexec"
-	"github.com/o2cb-go/o2cb/internal/semaphore"
+	"github.com/o2cb-go/o2cb/internal/sys/reexec"
+	"github.com/o2cb-go/o2cb/internal/sys/semaphore"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/heartbeat"

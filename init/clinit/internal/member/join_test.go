@@ -16,9 +16,9 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/internal/split"
-	"github.com/o2cb-go/o2cb/internal/fixture"
-	"github.com/o2cb-go/o2cb/internal/semaphore"
-	"github.com/o2cb-go/o2cb/internal/silent"
+	"github.com/o2cb-go/o2cb/internal/sys/semaphore"
+	"github.com/o2cb-go/o2cb/internal/sys/silent"
+	"github.com/o2cb-go/o2cb/internal/testutil/fixture"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2dlm"
 )

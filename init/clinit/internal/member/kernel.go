@@ -11,7 +11,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/clinit/internal/split"
 	"github.com/o2cb-go/o2cb/init/clinit/owner"
-	"github.com/o2cb-go/o2cb/internal/debugfs"
+	"github.com/o2cb-go/o2cb/internal/sys/debugfs"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/beat"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"

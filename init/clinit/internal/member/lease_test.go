@@ -11,9 +11,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/o2cb-go/o2cb/init/clinit/board"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/board"
 	"github.com/o2cb-go/o2cb/init/clinit/owner"
-	"github.com/o2cb-go/o2cb/internal/silent"
+	"github.com/o2cb-go/o2cb/internal/sys/silent"
 	"github.com/o2cb-go/o2cb/libo2dlm"
 )
 

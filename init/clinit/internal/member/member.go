@@ -37,12 +37,12 @@ import (
 
 	"github.com/sirupsen/logrus"
 
-	"github.com/o2cb-go/o2cb/init/clinit/board"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/board"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/split"
 	"github.com/o2cb-go/o2cb/init/clinit/owner"
-	"github.com/o2cb-go/o2cb/internal/errorlog"
-	"github.com/o2cb-go/o2cb/internal/lsm"
-	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/internal/sys/errorlog"
+	"github.com/o2cb-go/o2cb/internal/sys/lsm"
+	"github.com/o2cb-go/o2cb/internal/sys/patience"
 	"github.com/o2cb-go/o2cb/libo2dlm"
 )
 

@@ -8,8 +8,8 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/o2cb-go/o2cb/init/clinit/board"
-	"github.com/o2cb-go/o2cb/internal/seeds"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/board"
+	"github.com/o2cb-go/o2cb/internal/testutil/seeds"
 )
 
 // TestReportFits: a report of any size fits its notes, and never makes a node look ready that is not.

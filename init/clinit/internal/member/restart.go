@@ -5,7 +5,7 @@ package member
 import (
 	"context"
 
-	"github.com/o2cb-go/o2cb/init/clinit/board"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/board"
 )
 
 // Restarts is the part of a Report about restarts. A restart is a request to the owner, and never changes the desired

@@ -2,7 +2,7 @@
 
 package member
 
-import "github.com/o2cb-go/o2cb/init/clinit/board"
+import "github.com/o2cb-go/o2cb/init/clinit/internal/board"
 
 // StoredLevel returns the desired level of a group, as this node has stored it in dir.
 func StoredLevel(dir, group string) (string, error) {

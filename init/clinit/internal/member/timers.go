@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/o2cb-go/o2cb/init/clinit/board"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/board"
 	"github.com/o2cb-go/o2cb/libo2dlm"
 )
 

@@ -18,7 +18,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/o2cb-go/o2cb/internal/ifaddr"
+	"github.com/o2cb-go/o2cb/internal/sys/netif"
 )
 
 // Check returns an error if an address must not be added to the named interface now. It accepts an unknown name.
@@ -32,7 +32,7 @@ func Check(name string) error {
 // awaitsCarrier reports whether NetworkManager will configure an interface when its carrier returns. The kernel's flags
 // cannot tell: an empty bridge has no carrier either, and NetworkManager may not have noticed the return yet.
 func awaitsCarrier(link *net.Interface) bool {
-	all, _ := ifaddr.ByIndex() // after an error there are none
+	all, _ := netif.ByIndex() // after an error there are none
 	// An interface that has an address is not waiting to be configured.
 	if slices.ContainsFunc(all[link.Index], func(p netip.Prefix) bool { return p.Addr().IsGlobalUnicast() }) {
 		return false

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/o2cb-go/o2cb/init/clinit/board"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/board"
 )
 
 // A reader gets every notification, or is told that it has missed some. It misses none that the note can hold.

@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/o2cb-go/o2cb/internal/lazy"
+	"github.com/o2cb-go/o2cb/internal/sys/lazy"
 )
 
 // reasonPrefix begins the line in which an agent says why it has failed.

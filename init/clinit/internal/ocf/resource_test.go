@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
-	"github.com/o2cb-go/o2cb/internal/fixture"
+	"github.com/o2cb-go/o2cb/internal/testutil/fixture"
 )
 
 // The tests are not parallel: a fork while an agent is being written makes its file busy.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/clinit/group"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/engine"
-	"github.com/o2cb-go/o2cb/internal/logtext"
+	"github.com/o2cb-go/o2cb/internal/message/logtext"
 )
 
 // With the setting after, a follower waits for its dependency to start, and a dependency waits for its followers to

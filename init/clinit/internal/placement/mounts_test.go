@@ -9,7 +9,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/watch"
-	"github.com/o2cb-go/o2cb/internal/mountsource"
+	"github.com/o2cb-go/o2cb/internal/mounts/mountsource"
 )
 
 // TestFailbackAwaitsSlowOwner: without the owner's mounts, a node with the wrong volume would request a failback.

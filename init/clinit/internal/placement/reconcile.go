@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/internal/decide"
-	"github.com/o2cb-go/o2cb/internal/logtext"
+	"github.com/o2cb-go/o2cb/internal/message/logtext"
 )
 
 // The daemon calls Reconcile after each event, saves its state, and then calls Commit. Reconcile starts no line of

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/o2cb-go/o2cb/internal/fixture"
+	"github.com/o2cb-go/o2cb/internal/testutil/fixture"
 )
 
 // TestRun: an answer is what tells that a server works, whatever its certificate and its port.

@@ -7,7 +7,7 @@ package runfiles
 import (
 	"path/filepath"
 
-	"github.com/o2cb-go/o2cb/internal/spare"
+	"github.com/o2cb-go/o2cb/internal/sys/spare"
 )
 
 // SystemDir has the pid files and status files of the system's daemon.

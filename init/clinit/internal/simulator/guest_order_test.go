@@ -12,7 +12,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/group"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/await"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/decide"
-	"github.com/o2cb-go/o2cb/internal/seeds"
+	"github.com/o2cb-go/o2cb/internal/testutil/seeds"
 )
 
 // checkShutdown checks that a guest is shut down only after the guests that need it.

@@ -16,7 +16,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/internal/engine"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/guest"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
-	"github.com/o2cb-go/o2cb/internal/seeds"
+	"github.com/o2cb-go/o2cb/internal/testutil/seeds"
 )
 
 // libvirt is the model of the guest of a group. Its hook lets the guest run on only one of the nodes that have the hook.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/placement"
-	"github.com/o2cb-go/o2cb/internal/mountsource"
+	"github.com/o2cb-go/o2cb/internal/mounts/mountsource"
 )
 
 // TestUnequalMounts: node1 has other storage at /srv than the owner, which then dies.

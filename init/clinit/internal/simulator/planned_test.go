@@ -13,7 +13,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/internal/await"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/decide"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
-	"github.com/o2cb-go/o2cb/internal/seeds"
+	"github.com/o2cb-go/o2cb/internal/testutil/seeds"
 )
 
 // admin does planned work on a cluster without faults, and forgets steps.

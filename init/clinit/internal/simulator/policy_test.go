@@ -9,7 +9,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/clinit/group"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/await"
-	"github.com/o2cb-go/o2cb/internal/seeds"
+	"github.com/o2cb-go/o2cb/internal/testutil/seeds"
 )
 
 // ordinary is a cluster in which only the service g0 has faults.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/group"
-	"github.com/o2cb-go/o2cb/internal/seeds"
+	"github.com/o2cb-go/o2cb/internal/testutil/seeds"
 )
 
 // bug is a fault that is injected on purpose, from outside the product.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/internal/blocks"
-	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/internal/sys/patience"
 	"github.com/o2cb-go/o2cb/libo2cb/beat"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/o2cb-go/o2cb/internal/ping"
+	"github.com/o2cb-go/o2cb/internal/sys/ping"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/compare"
 	"github.com/o2cb-go/o2cb/libo2cb/stall"

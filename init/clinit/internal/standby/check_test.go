@@ -11,9 +11,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/o2cb-go/o2cb/init/clinit/board"
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
-	"github.com/o2cb-go/o2cb/internal/fixture"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/board"
+	"github.com/o2cb-go/o2cb/internal/testutil/fixture"
 )
 
 func TestCheck(t *testing.T) {

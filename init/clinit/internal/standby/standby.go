@@ -21,8 +21,8 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
-	"github.com/o2cb-go/o2cb/internal/procfs"
-	"github.com/o2cb-go/o2cb/internal/reexec"
+	"github.com/o2cb-go/o2cb/internal/sys/procfs"
+	"github.com/o2cb-go/o2cb/internal/sys/reexec"
 )
 
 const job = "clinit-standby"

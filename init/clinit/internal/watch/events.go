@@ -11,8 +11,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/o2cb-go/o2cb/internal/fstab"
-	"github.com/o2cb-go/o2cb/internal/ifaddr"
+	"github.com/o2cb-go/o2cb/internal/mounts/fstab"
+	"github.com/o2cb-go/o2cb/internal/sys/netif"
 )
 
 // trigger requests a scan. It has a buffer of one.
@@ -77,7 +77,7 @@ func forwardEvents(ctx context.Context, volumes, links trigger, removed func(net
 		}
 		if *networkEvent != 0 {
 			if n, err := unix.Read(network, buffer); err == nil {
-				for _, a := range ifaddr.Removed(buffer[:n]) {
+				for _, a := range netif.Removed(buffer[:n]) {
 					removed(a)
 				}
 			}

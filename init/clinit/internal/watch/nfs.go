@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/hanfs"
-	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/internal/sys/patience"
 )
 
 // nfsInterval is the time between two scans of the NFS packages. A scan reads only files in /run and /proc.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/o2cb-go/o2cb/internal/fixture"
+	"github.com/o2cb-go/o2cb/internal/testutil/fixture"
 )
 
 func TestVolumeFaults(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/o2cb-go/o2cb/init/clnbd/tcp"
-	"github.com/o2cb-go/o2cb/internal/lsm"
+	"github.com/o2cb-go/o2cb/init/clnbd/internal/tcp"
+	"github.com/o2cb-go/o2cb/internal/sys/lsm"
 	"github.com/o2cb-go/o2cb/libo2cb/kernelfault"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/clnbd/config"
 	"github.com/o2cb-go/o2cb/init/clnbd/internal/supervision"
-	"github.com/o2cb-go/o2cb/internal/silent"
+	"github.com/o2cb-go/o2cb/internal/sys/silent"
 )
 
 // unusedKernel is a driver that never gets a disk.

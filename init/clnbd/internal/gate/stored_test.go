@@ -5,7 +5,7 @@ package gate
 import (
 	"testing"
 
-	"github.com/o2cb-go/o2cb/internal/stored"
+	"github.com/o2cb-go/o2cb/internal/testutil/stored"
 )
 
 func TestStoredReservation(t *testing.T) {

@@ -11,8 +11,8 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/clnbd/config"
 	"github.com/o2cb-go/o2cb/init/clnbd/internal/keytest"
-	"github.com/o2cb-go/o2cb/init/clnbd/key"
-	"github.com/o2cb-go/o2cb/internal/fixture"
+	"github.com/o2cb-go/o2cb/internal/nbd/key"
+	"github.com/o2cb-go/o2cb/internal/testutil/fixture"
 )
 
 func TestCheckKeys(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/o2cb-go/o2cb/init/clnbd/export"
+	"github.com/o2cb-go/o2cb/internal/nbd/nbdclient"
 )
 
 // patience is how long a test waits for something that has to happen.
@@ -78,7 +78,7 @@ func (f *fixture) listen() *fixture {
 type client struct {
 	net.Conn
 	t      testing.TB
-	export export.Export
+	export nbdclient.Export
 	cookie uint64
 }
 
@@ -93,7 +93,7 @@ func (f *fixture) dial(from string) *client {
 
 func (f *fixture) attachFrom(from string) *client {
 	c := f.dial(from)
-	c.export = must(export.Negotiate(c, "data"))
+	c.export = must(nbdclient.Negotiate(c, "data"))
 	return c
 }
 

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/o2cb-go/o2cb/internal/shellword"
+	"github.com/o2cb-go/o2cb/internal/sys/shellword"
 )
 
 // This file checks whether an image is raw.

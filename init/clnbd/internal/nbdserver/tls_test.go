@@ -19,7 +19,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/o2cb-go/o2cb/init/clnbd/key"
+	"github.com/o2cb-go/o2cb/internal/nbd/key"
 )
 
 // newKey returns the settings of both sides for a new key file.

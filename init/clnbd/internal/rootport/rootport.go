@@ -27,8 +27,8 @@ import (
 
 	"github.com/sirupsen/logrus"
 
-	"github.com/o2cb-go/o2cb/internal/patience"
-	"github.com/o2cb-go/o2cb/internal/smallfile"
+	"github.com/o2cb-go/o2cb/internal/sys/patience"
+	"github.com/o2cb-go/o2cb/internal/sys/smallfile"
 )
 
 const (

@@ -11,8 +11,8 @@ import (
 
 	"github.com/sirupsen/logrus/hooks/test"
 
-	"github.com/o2cb-go/o2cb/internal/fixture"
-	"github.com/o2cb-go/o2cb/internal/silent"
+	"github.com/o2cb-go/o2cb/internal/sys/silent"
+	"github.com/o2cb-go/o2cb/internal/testutil/fixture"
 )
 
 func expect(t *testing.T, r *Rule, client string, accepted bool) {

@@ -5,8 +5,8 @@ package rootport
 import (
 	"testing"
 
-	"github.com/o2cb-go/o2cb/internal/silent"
-	"github.com/o2cb-go/o2cb/internal/stored"
+	"github.com/o2cb-go/o2cb/internal/sys/silent"
+	"github.com/o2cb-go/o2cb/internal/testutil/stored"
 )
 
 func TestStoredClients(t *testing.T) {

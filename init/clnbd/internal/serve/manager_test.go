@@ -10,8 +10,8 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/clnbd/config"
 	"github.com/o2cb-go/o2cb/init/clnbd/internal/supervision"
-	"github.com/o2cb-go/o2cb/init/clnbd/key"
-	"github.com/o2cb-go/o2cb/internal/silent"
+	"github.com/o2cb-go/o2cb/internal/nbd/key"
+	"github.com/o2cb-go/o2cb/internal/sys/silent"
 )
 
 // TestRemovedClient: a client that is removed from --allow loses its connections, whatever else differs.

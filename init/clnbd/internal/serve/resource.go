@@ -15,8 +15,8 @@ import (
 	"github.com/o2cb-go/o2cb/init/clnbd/internal/gate"
 	"github.com/o2cb-go/o2cb/init/clnbd/internal/nbdserver"
 	"github.com/o2cb-go/o2cb/init/clnbd/internal/rootonly"
-	"github.com/o2cb-go/o2cb/internal/lockfile"
-	"github.com/o2cb-go/o2cb/internal/shellword"
+	"github.com/o2cb-go/o2cb/internal/sys/lockfile"
+	"github.com/o2cb-go/o2cb/internal/sys/shellword"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 )

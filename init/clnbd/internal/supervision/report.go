@@ -5,7 +5,7 @@ package supervision
 import (
 	"time"
 
-	"github.com/o2cb-go/o2cb/init/clnbd/identity"
+	"github.com/o2cb-go/o2cb/init/clnbd/internal/identity"
 )
 
 // This file has what the managers report. Other versions of clnbd read its JSON from the control socket.

@@ -6,8 +6,8 @@ import (
 	"net"
 	"path/filepath"
 
-	"github.com/o2cb-go/o2cb/internal/control"
-	"github.com/o2cb-go/o2cb/internal/spare"
+	"github.com/o2cb-go/o2cb/internal/sys/control"
+	"github.com/o2cb-go/o2cb/internal/sys/spare"
 )
 
 // Spares returns the spare files with which the next supervisor can start while Dir is full.

@@ -24,7 +24,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/o2cb-go/o2cb/internal/reexec"
+	"github.com/o2cb-go/o2cb/internal/sys/reexec"
 )
 
 // Name is the name of the committer's process.

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/o2cb-go/o2cb/init/hanfs/internal/settings"
-	"github.com/o2cb-go/o2cb/libo2cb/textfile"
+	"github.com/o2cb-go/o2cb/internal/sys/textfile"
 )
 
 var oneEntry = regexp.MustCompile(`^/[^\x00- "\\]+ ([^\x00- "\\()#-][^\x00- "\\()]*)\([^\x00- "\\()]+\)\n$`)

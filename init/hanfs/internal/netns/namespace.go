@@ -21,7 +21,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/hanfs/internal/nfsd"
 	"github.com/o2cb-go/o2cb/init/hanfs/internal/program"
-	"github.com/o2cb-go/o2cb/internal/thread"
+	"github.com/o2cb-go/o2cb/internal/sys/thread"
 )
 
 // Namespace is the directory that has the files and mounts of a namespace. It is in /run/hanfs, and contains:

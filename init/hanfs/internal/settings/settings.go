@@ -16,9 +16,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/o2cb-go/o2cb/internal/lazy"
-	"github.com/o2cb-go/o2cb/internal/widetext"
-	"github.com/o2cb-go/o2cb/libo2cb/textfile"
+	"github.com/o2cb-go/o2cb/internal/sys/lazy"
+	"github.com/o2cb-go/o2cb/internal/sys/textfile"
 )
 
 // Settings describe a package, which is one NFS server of hanfs.
@@ -91,7 +90,7 @@ func Parse(file, name, saved string) (*Settings, error) {
 	if err == nil {
 		return s, nil
 	}
-	if nul := widetext.FindNUL(file, text); nul != nil {
+	if nul := textfile.FindNUL(file, text); nul != nil {
 		return nil, nul
 	}
 	// Try again with typographic quotes and spaces replaced. That is only a fallback, because the name of a

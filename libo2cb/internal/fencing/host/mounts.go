@@ -8,9 +8,9 @@ import (
 	"slices"
 	"syscall"
 
-	"github.com/o2cb-go/o2cb/internal/blockdev"
-	"github.com/o2cb-go/o2cb/internal/procfs"
-	"github.com/o2cb-go/o2cb/internal/smallfile"
+	"github.com/o2cb-go/o2cb/internal/sys/blockdev"
+	"github.com/o2cb-go/o2cb/internal/sys/procfs"
+	"github.com/o2cb-go/o2cb/internal/sys/smallfile"
 )
 
 // This file finds the mounted OCFS2 volumes. Each mount has a slot in its volume's slot map. Package selfreset resets a node

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/o2cb-go/o2cb/internal/debugfs"
+	"github.com/o2cb-go/o2cb/internal/sys/debugfs"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/o2net"
 	"github.com/o2cb-go/o2cb/libo2cb/stack"

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/o2cb-go/o2cb/internal/stored"
+	"github.com/o2cb-go/o2cb/internal/testutil/stored"
 )
 
 // TestStoredKey: a disk keeps the key of a node through all upgrades. A key that looks foreign is never removed.

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/internal/sys/patience"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/keys"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/watch"

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/o2cb-go/o2cb/internal/logtext"
-	"github.com/o2cb-go/o2cb/internal/lsm"
+	"github.com/o2cb-go/o2cb/internal/message/logtext"
+	"github.com/o2cb-go/o2cb/internal/sys/lsm"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/keys"

@@ -32,7 +32,7 @@ import (
 	"context"
 	"sync"
 
-	"github.com/o2cb-go/o2cb/internal/logtext"
+	"github.com/o2cb-go/o2cb/internal/message/logtext"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/keys"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/watch"

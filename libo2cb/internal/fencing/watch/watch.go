@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/o2cb-go/o2cb/internal/errorlog"
-	"github.com/o2cb-go/o2cb/internal/silent"
+	"github.com/o2cb-go/o2cb/internal/sys/errorlog"
+	"github.com/o2cb-go/o2cb/internal/sys/silent"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
 )

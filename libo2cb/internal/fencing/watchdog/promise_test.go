@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/o2cb-go/o2cb/internal/seeds"
+	"github.com/o2cb-go/o2cb/internal/testutil/seeds"
 )
 
 // This simulation has only the rule. Unlike that of package fence, it has clocks of different speeds, and messages that are

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/o2cb-go/o2cb/internal/smallfile"
+	"github.com/o2cb-go/o2cb/internal/sys/smallfile"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
 )
 

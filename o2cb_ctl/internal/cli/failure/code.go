@@ -11,12 +11,12 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
-	"github.com/o2cb-go/o2cb/internal/fstab"
-	"github.com/o2cb-go/o2cb/internal/latemount"
 	"github.com/o2cb-go/o2cb/internal/libvirt/guestlock"
-	"github.com/o2cb-go/o2cb/internal/startlock"
-	"github.com/o2cb-go/o2cb/internal/trust"
-	"github.com/o2cb-go/o2cb/internal/widetext"
+	"github.com/o2cb-go/o2cb/internal/mounts/fstab"
+	"github.com/o2cb-go/o2cb/internal/mounts/latemount"
+	"github.com/o2cb-go/o2cb/internal/mounts/startlock"
+	"github.com/o2cb-go/o2cb/internal/sys/textfile"
+	"github.com/o2cb-go/o2cb/internal/sys/trust"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/admission"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
@@ -29,7 +29,6 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/plan"
 	file "github.com/o2cb-go/o2cb/libo2cb/settings"
 	"github.com/o2cb-go/o2cb/libo2cb/stack"
-	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 	"github.com/o2cb-go/o2cb/libo2dlm"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
@@ -241,7 +240,7 @@ func wrapperCodes() []codeRule {
 		as[*plan.ApplyError]("E_STEP_FAILED", "a step failed, and those before it were undone unless the message says otherwise"),
 		as[*configfs.Error]("E_KERNEL", "the kernel's configfs refused an operation (see errno)"),
 		as[*conf.EditError]("E_EDIT", "an edit of the configuration was refused"),
-		as[*widetext.NULError]("E_FILE", "the configuration or the settings cannot be read or written (see errno)"),
+		as[*textfile.NULError]("E_FILE", "the configuration or the settings cannot be read or written (see errno)"),
 		as[*textfile.Error]("E_FILE", "the configuration or the settings cannot be read or written (see errno)"),
 		as[*file.Error]("E_FILE", "the settings cannot be read (see errno)"),
 		as[*volume.Error]("E_DEVICE", "a device cannot be read (see errno)"),

@@ -29,15 +29,19 @@ import (
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 )
 
-// libraryErrors returns the exported errors of the libraries, as package.Name:
+// exportedErrors returns the exported errors below some top folders, as package.Name:
 // the types with a method Error, and the variables that are called Err….
-func libraryErrors(t *testing.T) []string {
+func exportedErrors(t *testing.T, folders ...string) []string {
 	t.Helper()
+	const top = "../../../../"
 	var found []string
-	for _, root := range []string{"../../../../internal", "../../../../libo2cb", "../../../../libo2dlm"} {
-		err := filepath.WalkDir(root, func(path string, _ fs.DirEntry, err error) error {
-			if path == "../../../../libo2cb/internal" || path == "../../../../libo2dlm/internal" {
-				return fs.SkipDir // o2cb_ctl cannot import its errors
+	for _, folder := range folders {
+		err := filepath.WalkDir(top+folder, func(path string, _ fs.DirEntry, err error) error {
+			switch strings.TrimPrefix(path, top) {
+			case "libo2cb/internal", "libo2dlm/internal":
+				return fs.SkipDir // o2cb_ctl cannot import their errors
+			case "internal/nbd/nbdclient", "internal/nbd/key":
+				return fs.SkipDir // only clnbd gets their errors, and it has no codes
 			}
 			if err != nil || filepath.Ext(path) != ".go" || strings.HasSuffix(path, "_test.go") {
 				return err
@@ -92,7 +96,7 @@ func TestEveryErrorHasACode(t *testing.T) {
 			known[name] = true
 		}
 	}
-	for _, name := range libraryErrors(t) {
+	for _, name := range exportedErrors(t, "internal", "libo2cb", "libo2dlm") {
 		if !known[name] {
 			t.Errorf("%s has no code: add a rule to codes", name)
 		}
@@ -164,7 +168,7 @@ const errorsPage = "../../../../docs/schema/errors.md"
 // TestErrorsPage holds the page about the codes against the table. With
 // UPDATE_SCHEMA=1 it writes the page.
 func TestErrorsPage(t *testing.T) {
-	want := errorsText()
+	want := errorsText(exportedErrors(t, "libo2cb", "libo2dlm"))
 	if os.Getenv("UPDATE_SCHEMA") != "" {
 		if err := os.WriteFile(errorsPage, []byte(want), 0o644); err != nil {
 			t.Fatal(err)
@@ -179,8 +183,9 @@ func TestErrorsPage(t *testing.T) {
 	}
 }
 
-// errorsText writes the page: a row for each code, in alphabetical order.
-func errorsText() string {
+// errorsText writes the page: a row for each code, in alphabetical order. It names only the public errors,
+// since a program cannot import the others.
+func errorsText(public []string) string {
 	type row struct{ meanings, of []string }
 	rows := map[string]*row{}
 	for _, rule := range codes() {
@@ -193,7 +198,7 @@ func errorsText() string {
 			r.meanings = append(r.meanings, rule.meaning)
 		}
 		for name := range strings.FieldsSeq(rule.of) {
-			if name != "syscall.Errno" {
+			if slices.Contains(public, name) {
 				r.of = append(r.of, "`"+name+"`")
 			}
 		}

@@ -5,7 +5,7 @@ package front
 import (
 	"context"
 
-	"github.com/o2cb-go/o2cb/internal/lsm"
+	"github.com/o2cb-go/o2cb/internal/sys/lsm"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/daemon"

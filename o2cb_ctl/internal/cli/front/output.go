@@ -17,8 +17,8 @@ import (
 
 	"github.com/coreos/go-systemd/v22/journal"
 
-	"github.com/o2cb-go/o2cb/internal/logtext"
-	"github.com/o2cb-go/o2cb/internal/smallfile"
+	"github.com/o2cb-go/o2cb/internal/message/logtext"
+	"github.com/o2cb-go/o2cb/internal/sys/smallfile"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/build"
-	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/internal/sys/patience"
 	"github.com/o2cb-go/o2cb/libo2cb/fencefile"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/machine"

@@ -12,8 +12,8 @@ import (
 	"strings"
 
 	"github.com/o2cb-go/o2cb/init/clinit"
-	"github.com/o2cb-go/o2cb/internal/serviceverb"
-	"github.com/o2cb-go/o2cb/libo2cb/textfile"
+	"github.com/o2cb-go/o2cb/internal/message/serviceverb"
+	"github.com/o2cb-go/o2cb/internal/sys/textfile"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 )
 

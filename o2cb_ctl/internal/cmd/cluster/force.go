@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/o2cb-go/o2cb/init/clinit"
-	"github.com/o2cb-go/o2cb/internal/latemount"
-	"github.com/o2cb-go/o2cb/internal/rootpath"
+	"github.com/o2cb-go/o2cb/internal/mounts/latemount"
+	"github.com/o2cb-go/o2cb/internal/sys/rootpath"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/fence"
 	"github.com/o2cb-go/o2cb/libo2cb/stack"

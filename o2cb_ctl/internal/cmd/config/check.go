@@ -16,14 +16,13 @@ import (
 	"github.com/rogpeppe/go-internal/diff"
 	"github.com/spf13/cobra"
 
-	"github.com/o2cb-go/o2cb/internal/pacemaker"
-	"github.com/o2cb-go/o2cb/internal/widetext"
+	"github.com/o2cb-go/o2cb/internal/message/pacemaker"
+	"github.com/o2cb-go/o2cb/internal/sys/textfile"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 	"github.com/o2cb-go/o2cb/libo2cb/kernelfault"
 	file "github.com/o2cb-go/o2cb/libo2cb/settings"
-	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/child"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/front"
@@ -323,7 +322,7 @@ func fixForm(ctx context.Context, env *front.Env, f fixableFile, yes bool) error
 	if err != nil {
 		return fmt.Errorf("cannot fix the file's format: %w", err)
 	}
-	if nul := widetext.MissingBOM(f.name, string(text)); nul != nil {
+	if nul := textfile.MissingBOM(f.name, string(text)); nul != nil {
 		return nul
 	}
 	plain, findings := f.parse(f.name, text)

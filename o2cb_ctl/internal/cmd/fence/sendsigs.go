@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/o2cb-go/o2cb/internal/procfs"
+	"github.com/o2cb-go/o2cb/internal/sys/procfs"
 	"github.com/o2cb-go/o2cb/libo2cb/fence"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/child"
 )

@@ -14,10 +14,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/o2cb-go/o2cb/internal/lazy"
-	"github.com/o2cb-go/o2cb/internal/pacemaker"
-	"github.com/o2cb-go/o2cb/internal/widetext"
-	"github.com/o2cb-go/o2cb/libo2cb/textfile"
+	"github.com/o2cb-go/o2cb/internal/message/pacemaker"
+	"github.com/o2cb-go/o2cb/internal/sys/lazy"
+	"github.com/o2cb-go/o2cb/internal/sys/textfile"
 )
 
 func newImport() *cobra.Command {
@@ -49,7 +48,7 @@ Exit status:
 					return err
 				}
 				plain, _ := textfile.Decode(string(text))
-				if nul := widetext.MissingBOM(file, plain); nul != nil {
+				if nul := textfile.MissingBOM(file, plain); nul != nil {
 					return nul
 				}
 				if err := pacemaker.Refuse(plain); err != nil {

@@ -21,7 +21,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/clinit"
 	"github.com/o2cb-go/o2cb/init/hanfs"
-	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/internal/sys/patience"
 	"github.com/o2cb-go/o2cb/libo2cb/stall"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 )

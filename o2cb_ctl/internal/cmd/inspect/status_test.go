@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/o2cb-go/o2cb/init/clnbd"
-	"github.com/o2cb-go/o2cb/internal/fixture"
+	"github.com/o2cb-go/o2cb/internal/testutil/fixture"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/doctor"
 	"github.com/o2cb-go/o2cb/libo2cb/peers"

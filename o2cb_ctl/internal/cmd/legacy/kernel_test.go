@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/o2cb-go/o2cb/internal/fixture"
-	"github.com/o2cb-go/o2cb/internal/semaphore"
+	"github.com/o2cb-go/o2cb/internal/sys/semaphore"
+	"github.com/o2cb-go/o2cb/internal/testutil/fixture"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 )
 

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
-	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/internal/sys/patience"
 	"github.com/o2cb-go/o2cb/libo2cb/stack"
 	"github.com/o2cb-go/o2cb/libo2dlm"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"

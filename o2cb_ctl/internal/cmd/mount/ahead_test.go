@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/o2cb-go/o2cb/internal/fstab"
+	"github.com/o2cb-go/o2cb/internal/mounts/fstab"
 )
 
 func TestMountsAllInTurn(t *testing.T) {

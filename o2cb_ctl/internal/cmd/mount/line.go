@@ -10,7 +10,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/o2cb-go/o2cb/internal/shellword"
+	"github.com/o2cb-go/o2cb/internal/sys/shellword"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/getopt"
 )
 

@@ -8,8 +8,8 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/o2cb-go/o2cb/internal/latemount"
-	"github.com/o2cb-go/o2cb/internal/reexec"
+	"github.com/o2cb-go/o2cb/internal/mounts/latemount"
+	"github.com/o2cb-go/o2cb/internal/sys/reexec"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/admission"
 	"github.com/o2cb-go/o2cb/libo2cb/heartbeat"

@@ -16,9 +16,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/o2cb-go/o2cb/internal/fixture"
-	"github.com/o2cb-go/o2cb/internal/semaphore"
-	"github.com/o2cb-go/o2cb/internal/startlock"
+	"github.com/o2cb-go/o2cb/internal/mounts/startlock"
+	"github.com/o2cb-go/o2cb/internal/sys/semaphore"
+	"github.com/o2cb-go/o2cb/internal/testutil/fixture"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/heartbeat"

@@ -14,8 +14,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/o2cb-go/o2cb/init/clinit/build"
-	"github.com/o2cb-go/o2cb/internal/shellword"
-	"github.com/o2cb-go/o2cb/internal/sysctl"
+	"github.com/o2cb-go/o2cb/internal/sys/shellword"
+	"github.com/o2cb-go/o2cb/internal/sys/sysctl"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/doctor"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/o2cb-go/o2cb/internal/fstab"
+	"github.com/o2cb-go/o2cb/internal/mounts/fstab"
 )
 
 // TestAwaitMountJobs: the wait must end with the last list of jobs.

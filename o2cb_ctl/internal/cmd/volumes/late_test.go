@@ -5,7 +5,7 @@ package volumes
 import (
 	"testing"
 
-	"github.com/o2cb-go/o2cb/internal/fstab"
+	"github.com/o2cb-go/o2cb/internal/mounts/fstab"
 )
 
 // TestMountOfOtherType: a line that leaves the type to its disk needs no late mount once that disk is mounted.

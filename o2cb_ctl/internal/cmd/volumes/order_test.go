@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/o2cb-go/o2cb/internal/fixture"
-	"github.com/o2cb-go/o2cb/internal/fstab"
+	"github.com/o2cb-go/o2cb/internal/mounts/fstab"
+	"github.com/o2cb-go/o2cb/internal/testutil/fixture"
 )
 
 func TestDropIns(t *testing.T) {

@@ -9,9 +9,9 @@ import (
 
 	units "github.com/coreos/go-systemd/v22/unit"
 
-	"github.com/o2cb-go/o2cb/internal/fstab"
-	"github.com/o2cb-go/o2cb/internal/mountunit"
-	"github.com/o2cb-go/o2cb/internal/shellword"
+	"github.com/o2cb-go/o2cb/internal/mounts/fstab"
+	"github.com/o2cb-go/o2cb/internal/mounts/mountunit"
+	"github.com/o2cb-go/o2cb/internal/sys/shellword"
 )
 
 // checkRequired fails if the line of a mount point requires a unit that is not active. When such a unit fails, systemd

@@ -17,9 +17,9 @@ import (
 
 	"github.com/sirupsen/logrus/hooks/test"
 
-	"github.com/o2cb-go/o2cb/internal/fixture"
-	"github.com/o2cb-go/o2cb/internal/fstab"
-	"github.com/o2cb-go/o2cb/internal/latemount"
+	"github.com/o2cb-go/o2cb/internal/mounts/fstab"
+	"github.com/o2cb-go/o2cb/internal/mounts/latemount"
+	"github.com/o2cb-go/o2cb/internal/testutil/fixture"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/front"

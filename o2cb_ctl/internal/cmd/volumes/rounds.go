@@ -7,7 +7,7 @@ import (
 	"io"
 	"strings"
 
-	"github.com/o2cb-go/o2cb/internal/fstab"
+	"github.com/o2cb-go/o2cb/internal/mounts/fstab"
 )
 
 // mountRounds divides the OCFS2 lines into rounds. The lines of a round can be mounted at the same time, so that their

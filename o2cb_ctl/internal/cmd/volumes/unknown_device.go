@@ -11,8 +11,8 @@ import (
 
 	units "github.com/coreos/go-systemd/v22/unit"
 
-	"github.com/o2cb-go/o2cb/internal/fstab"
-	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/internal/mounts/fstab"
+	"github.com/o2cb-go/o2cb/internal/sys/patience"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/daemon"
 )
 

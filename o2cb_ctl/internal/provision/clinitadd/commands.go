@@ -7,7 +7,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/o2cb-go/o2cb/internal/lazy"
+	"github.com/o2cb-go/o2cb/internal/sys/lazy"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/clinitadd/service"
 )

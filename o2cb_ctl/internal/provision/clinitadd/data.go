@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/o2cb-go/o2cb/internal/shellword"
+	"github.com/o2cb-go/o2cb/internal/sys/shellword"
 )
 
 // This file keeps "clinit add" from accepting a service whose data a failover would leave behind. It refuses before

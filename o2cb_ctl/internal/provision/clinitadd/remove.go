@@ -10,8 +10,8 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/clinit/build"
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
+	"github.com/o2cb-go/o2cb/internal/sys/textfile"
 	"github.com/o2cb-go/o2cb/libo2cb"
-	"github.com/o2cb-go/o2cb/libo2cb/textfile"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/clinitadd/service"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/machine"

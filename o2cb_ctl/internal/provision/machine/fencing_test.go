@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/o2cb-go/o2cb/internal/blockdev"
+	"github.com/o2cb-go/o2cb/internal/sys/blockdev"
 	"github.com/o2cb-go/o2cb/libo2cb/fence"
 )
 

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/o2cb-go/o2cb/internal/fstab"
-	"github.com/o2cb-go/o2cb/libo2cb/textfile"
+	"github.com/o2cb-go/o2cb/internal/mounts/fstab"
+	"github.com/o2cb-go/o2cb/internal/sys/textfile"
 )
 
 // Line is a line of fstab(5).

@@ -5,7 +5,7 @@ package machine
 import (
 	"testing"
 
-	"github.com/o2cb-go/o2cb/internal/fstab"
+	"github.com/o2cb-go/o2cb/internal/mounts/fstab"
 )
 
 const fstabFile = fstab.Path

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/o2cb-go/o2cb/internal/patience"
+	"github.com/o2cb-go/o2cb/internal/sys/patience"
 )
 
 // This file tests the network before the cluster starts. All nodes listen on the cluster's port at the same time.

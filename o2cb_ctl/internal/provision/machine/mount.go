@@ -14,9 +14,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/o2cb-go/o2cb/internal/fstab"
-	"github.com/o2cb-go/o2cb/internal/smallfile"
-	"github.com/o2cb-go/o2cb/libo2cb/textfile"
+	"github.com/o2cb-go/o2cb/internal/mounts/fstab"
+	"github.com/o2cb-go/o2cb/internal/sys/smallfile"
+	"github.com/o2cb-go/o2cb/internal/sys/textfile"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/child"
 )

@@ -11,8 +11,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/o2cb-go/o2cb/internal/smallfile"
-	"github.com/o2cb-go/o2cb/internal/sysctl"
+	"github.com/o2cb-go/o2cb/internal/sys/smallfile"
+	"github.com/o2cb-go/o2cb/internal/sys/sysctl"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 )
 

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/hanfs"
-	"github.com/o2cb-go/o2cb/internal/ping"
+	"github.com/o2cb-go/o2cb/internal/sys/ping"
 )
 
 // This file tests from another node whether the addresses of a service can be reached.

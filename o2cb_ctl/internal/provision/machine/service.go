@@ -21,13 +21,13 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/build"
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/init/clinit/localdata"
-	"github.com/o2cb-go/o2cb/internal/pacemaker"
-	"github.com/o2cb-go/o2cb/internal/patience"
-	"github.com/o2cb-go/o2cb/internal/problemcode"
-	"github.com/o2cb-go/o2cb/internal/procfs"
-	"github.com/o2cb-go/o2cb/internal/smallfile"
-	"github.com/o2cb-go/o2cb/internal/tablecmd"
-	"github.com/o2cb-go/o2cb/internal/trust"
+	"github.com/o2cb-go/o2cb/internal/message/pacemaker"
+	"github.com/o2cb-go/o2cb/internal/message/problemcode"
+	"github.com/o2cb-go/o2cb/internal/message/tablecmd"
+	"github.com/o2cb-go/o2cb/internal/sys/patience"
+	"github.com/o2cb-go/o2cb/internal/sys/procfs"
+	"github.com/o2cb-go/o2cb/internal/sys/smallfile"
+	"github.com/o2cb-go/o2cb/internal/sys/trust"
 )
 
 // This file has the steps of "clinit add" and "clinit remove". An obstacle is a reason why this machine could not run

@@ -13,9 +13,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/o2cb-go/o2cb/internal/lazy"
-	"github.com/o2cb-go/o2cb/internal/shellword"
-	"github.com/o2cb-go/o2cb/internal/tablecmd"
+	"github.com/o2cb-go/o2cb/internal/message/tablecmd"
+	"github.com/o2cb-go/o2cb/internal/sys/lazy"
+	"github.com/o2cb-go/o2cb/internal/sys/shellword"
 )
 
 // This file runs the commands of a table with the variables and the umask of clinit's daemon. A command that works in

@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/build"
-	"github.com/o2cb-go/o2cb/internal/ifaddr"
-	"github.com/o2cb-go/o2cb/internal/ping"
-	"github.com/o2cb-go/o2cb/internal/smallfile"
+	"github.com/o2cb-go/o2cb/internal/sys/netif"
+	"github.com/o2cb-go/o2cb/internal/sys/ping"
+	"github.com/o2cb-go/o2cb/internal/sys/smallfile"
 )
 
 // clinit's witness pings a third address, the known connection, to decide which of two nodes survives a split of the
@@ -28,10 +28,10 @@ const EmptyTable = "# The groups of clinit: see cltab(5). The daemon also watche
 // FindGateways returns the gateways that answer a ping through the interface with an address. A gateway on another
 // interface would still answer when the cluster's cable is pulled.
 func (m *Machine) FindGateways(_ context.Context, own netip.Addr) ([]netip.Addr, error) {
-	link := ifaddr.Interface(own)
+	link := netif.Interface(own)
 	routes, _ := smallfile.Read(m.path("/proc/net/route")) // without it there is nothing to offer
 	return slices.DeleteFunc(gatewaysOf(routes, link), func(gateway netip.Addr) bool {
-		return ifaddr.Interface(sourceFor(gateway)) != link || !answersPing(gateway)
+		return netif.Interface(sourceFor(gateway)) != link || !answersPing(gateway)
 	}), nil
 }
 

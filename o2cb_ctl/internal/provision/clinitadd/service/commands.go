@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
-	"github.com/o2cb-go/o2cb/internal/tablecmd"
+	"github.com/o2cb-go/o2cb/internal/message/tablecmd"
 )
 
 // Commands returns the shell commands in the lines of a service. It leaves out systemd units and the programs that

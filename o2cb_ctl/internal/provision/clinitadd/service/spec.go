@@ -21,8 +21,8 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/init/clinit/localdata"
-	"github.com/o2cb-go/o2cb/internal/lazy"
-	"github.com/o2cb-go/o2cb/internal/shellword"
+	"github.com/o2cb-go/o2cb/internal/sys/lazy"
+	"github.com/o2cb-go/o2cb/internal/sys/shellword"
 )
 
 // Option is a flag of "clinit add" without its dashes, and the flag's value.
