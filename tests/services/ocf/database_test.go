@@ -92,7 +92,7 @@ func TestDatabase(t *testing.T) {
 	must(t, beta, "kill -9 "+killed)
 	await(t, beta, `pid=$(head -n 1 /srv/db/data/postmaster.pid) && [ "$pid" != `+killed+` ] && `+done)
 	only(beta, alpha)
-	must(t, beta, `grep 'monitor:server failed.*heartbeat:pgsql monitor: the resource is not running' /tmp/clinit.log`)
+	must(t, beta, `clstat --why db | grep 'monitor:server failed.*heartbeat:pgsql monitor: the resource is not running'`)
 	must(t, alpha, sql("insert into orders select generate_series(201, 300)"))
 	step("the killed database was restarted")
 	if n := replays(alpha) + replays(beta); n != 0 {
