@@ -156,7 +156,17 @@ func (m *machine) receive(g guest) {
 // crash ends QEMU without calling the hook.
 func (m *machine) crash(g guest) { _, _ = m.qemu[g.name].Process.Kill(), m.qemu[g.name].Wait() }
 
+// stop ends QEMU, and calls the hook as libvirt does. A daemon runs meanwhile, because a holder that finds neither QEMU
+// nor a daemon does not wait for the call.
 func (m *machine) stop(g guest) {
+	if len(m.daemons()) == 0 {
+		daemon := m.daemon("echo; read line")
+		defer func() {
+			_ = daemon.Process.Kill()
+			_ = daemon.Wait()
+			m.w.must(os.Remove(m.path("run/libvirtd.pid")))
+		}()
+	}
 	m.crash(g)
 	_, err := m.call("release", g.xml())
 	m.w.must(err)
