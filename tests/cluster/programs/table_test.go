@@ -176,6 +176,7 @@ func testExamples(t *testing.T, c *lab.Cluster) {
 	rig.Together(t, c.Nodes(), "o2cb_ctl lock --timeout 1m jobs report -c 'echo inside on $(hostname) >>"+log+" 2>&1'")
 	expectLines(t, c, log, 4)
 
+	c.Node(0).MustRun("touch", mountPoint+"/shop.lock")
 	rig.Together(t, c.Nodes(), blockOfPage(t, "shop.db"))
 
 	const app = mountPoint + "/app"
