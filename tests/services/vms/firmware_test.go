@@ -48,6 +48,7 @@ func TestFirmware(t *testing.T) {
 		h := virt.StartUEFI(t, release, 2)
 		alpha, beta := h.Node(0), h.Node(1)
 		explainFailure(t, h.Nodes())
+		booted.Together(t, h.Nodes(), "o2cb_ctl libvirt disable") // as for a guest that is older than our package
 		shown, err := guide.Section(page, "Windows 11: TPM and UEFI")
 		if err != nil || len(shown) != 1 {
 			t.Fatalf("%s shows %q, want one command: %v", page, shown, err)
@@ -75,6 +76,7 @@ func TestFirmware(t *testing.T) {
 
 		// The hook comes too late, so only alpha has the state.
 		alpha.MustRun("virsh", "destroy", "win11")
+		booted.Together(t, h.Nodes(), "o2cb_ctl libvirt enable")
 		typeClinit(t, alpha, "add win11 --guest "+xml, 1, "start it here once")
 		alpha.MustShell(": >" + uefiSerial + "; virsh start win11")
 		kept("a start by virsh", firstFirmware(t, alpha), 1, 0)
