@@ -3,8 +3,9 @@
 // Package localdata finds the folders in which a cluster group keeps data that a failover would leave behind.
 //
 // It reports only evidence, because a false alarm lowers the verdict: a file that the group keeps open for writing,
-// its working directory below /var/lib, a Docker volume, or the configured folder of a database. A local disk is one
-// that the machine mounts at boot. A folder is disposable if the table confirms that its data may be lost.
+// its working directory below /var/lib, the state directory of its unit, a Docker volume, or the configured folder of a
+// database. A local disk is one that the machine mounts at boot. A folder is disposable if the table confirms that its
+// data may be lost.
 package localdata
 
 import (
@@ -104,7 +105,9 @@ func (f *Finder) Running(ctx context.Context, table *cltab.Table, groups ...stri
 	all := make(map[string][]string)
 	for _, group := range groups {
 		paths := slices.DeleteFunc(second[group], func(path string) bool { return !slices.Contains(first[group], path) })
-		paths = append(paths, Unconfirmed(table, group, f.dockerVolumes(ctx, table.Group(group)))...)
+		lines := table.Group(group)
+		declared := slices.Concat(f.stateDirectories(lines), f.dockerVolumes(ctx, lines))
+		paths = append(paths, Unconfirmed(table, group, declared)...)
 		if len(paths) > 0 {
 			all[group] = f.folders(paths)
 		}
@@ -113,7 +116,8 @@ func (f *Finder) Running(ctx context.Context, table *cltab.Table, groups ...stri
 }
 
 // Expected returns the folders in which a group would keep local data after a start on this machine. It omits
-// disposable folders. A database is judged by its configuration, and any other unit by a copy that runs now.
+// disposable folders. A database is judged by its configuration, and any other unit by its state directory and by a
+// copy that runs now.
 func (f *Finder) Expected(ctx context.Context, table *cltab.Table, group string) []string {
 	var configured []string
 	others := *table

@@ -3,6 +3,7 @@
 package localdata
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -207,6 +208,48 @@ func TestExpected(t *testing.T) {
 			}
 			if got := m.finder().Expected(t.Context(), parse(t, c.lines), "db"); strings.Join(got, " ") != c.want {
 				t.Errorf("got %q, want %q", got, c.want)
+			}
+		})
+	}
+}
+
+func TestStateDirectory(t *testing.T) {
+	for name, c := range map[string]struct{ settings, want string }{
+		"with data":        {"StateDirectory=empty %p:link", "/var/lib/db"},
+		"a dynamic user":   {"StateDirectory=dynamic", "/var/lib/private/dynamic"},
+		"only a log":       {"StateDirectory=logged", ""},
+		"a link":           {"StateDirectory=linked", ""},
+		"reset":            {"StateDirectory=db\nStateDirectory=", ""},
+		"bound":            {"StateDirectory=db\nBindPaths=-/srv/data/db:/var/lib/db/:rbind", ""},
+		"bound, dynamic":   {"StateDirectory=dynamic\nBindPaths=/srv/data/db:/var/lib/private/dynamic", ""},
+		"bound to a disk":  {"StateDirectory=db\nBindPaths=/data:/var/lib", "/data/db"},
+		"another is bound": {"StateDirectory=db\nBindPaths=/srv/data/db /srv/data/db:/var/lib/d", "/var/lib/db"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			m := newMachine(t)
+			fixture.Write(t, m.root, map[string]string{
+				"etc/systemd/system/db.service": "[Service]\n" + c.settings + "\n",
+				"var/lib/db/count":              "1",
+				"var/lib/private/dynamic/count": "1",
+				"var/lib/logged/db.log":         "started",
+				"srv/data/db/count":             "2",
+				"data/db/count":                 "2",
+			})
+			err := errors.Join(os.Symlink("private/dynamic", m.root+"/var/lib/dynamic"), os.Symlink("/srv/data/db", m.root+"/var/lib/linked"))
+			if err != nil {
+				t.Fatal(err)
+			}
+			const line = "db:a::respawn:unit:db.service\n"
+			table := parse(t, line)
+			if got := m.finder().Expected(t.Context(), table, "db"); strings.Join(got, " ") != c.want {
+				t.Errorf("before the start: got %q, want %q", got, c.want)
+			}
+			if got := m.finder().Running(t.Context(), table, "db")["db"]; strings.Join(got, " ") != c.want {
+				t.Errorf("while it runs: got %q, want %q", got, c.want)
+			}
+			confirmed := parse(t, line+Confirmation(table, "db", cmp.Or(c.want, "/var/lib/db")))
+			if got := m.finder().Running(t.Context(), confirmed, "db"); len(got) > 0 {
+				t.Errorf("after the confirmation, got %q", got)
 			}
 		})
 	}

@@ -14,7 +14,6 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/internal/process"
 	"github.com/o2cb-go/o2cb/internal/sys/procfs"
 	"github.com/o2cb-go/o2cb/internal/sys/smallfile"
-	"github.com/o2cb-go/o2cb/internal/sys/unitfile"
 )
 
 // This file finds the processes of a group by their cgroups, and the local files that they use.
@@ -49,20 +48,19 @@ func (f *Finder) pathsInUse(ctx context.Context, table *cltab.Table, groups []st
 // runs of a command.
 func (f *Finder) cgroupOwners(table *cltab.Table, groups []string) map[string]string {
 	owners := make(map[string]string)
-	isTimer := func(name string) bool { return filepath.Ext(name) == ".timer" }
 	for _, l := range table.Lines {
 		switch {
-		case !slices.Contains(groups, l.Group), l.Mode == cltab.Off, l.Mode == cltab.Check, l.Mode == cltab.Test:
-			// The line is not a part of the service.
+		case !slices.Contains(groups, l.Group), !isService(l):
+			// The line is not a part of these services.
 		case l.GuestAction() != "", filepath.Base(l.Program()) == "hanfs":
 			// Guests and NFS packages have their own checks of their storage.
 		case l.Unit() == "":
 			run := process.ID{Group: l.Group, Tag: l.Tag}
 			owners["lines/"+withoutNumber(run.String())] = l.Group
-		case slices.ContainsFunc(unitfile.Read(f.root, l.Unit()).Triggers(), isTimer):
-			// A job, such as a backup, would lower the verdict only while it happens to run.
 		default:
-			owners[strings.Replace(l.Unit(), ".socket", ".service", 1)] = l.Group
+			if name, ok := f.serviceUnit(l); ok {
+				owners[name] = l.Group
+			}
 		}
 	}
 	return owners

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/o2cb-go/o2cb/tests/docs/guide"
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
 	"github.com/o2cb-go/o2cb/tests/harness/rig"
 )
@@ -60,6 +61,30 @@ func TestAddService(t *testing.T) {
 	testSecondService(t, alpha, beta)
 	testStuckService(t, alpha, beta)
 	testRemoveService(t, alpha, beta)
+	testStateDirectory(t, alpha, beta)
+}
+
+// testStateDirectory follows cltab(5) for a unit that keeps no file open, and has no setting for its folder.
+func testStateDirectory(t *testing.T, alpha, beta *lab.Node) {
+	shown, err := guide.Section("docs/man/cltab.5.md", "LOCAL DATA")
+	if err != nil || len(shown) != 3 {
+		t.Fatalf("cltab(5) shows %q, want a drop-in and a confirmation: %v", shown, err)
+	}
+	const add = "clinit add web --unit web --prefer alpha,beta"
+	for _, n := range []*lab.Node{alpha, beta} {
+		installUnit(n, "/usr/local/lib/systemd/system/web.service", "StateDirectory=web\nExecStartPre=/bin/sh -c 'hostname >>/var/lib/web/starts'")
+	}
+	says(t, alpha, add, 1, "web keeps data in /var/lib/web")
+
+	alpha.MustShell("systemctl stop web && cp -a /var/lib/web /srv/data/")
+	for _, n := range []*lab.Node{alpha, beta} {
+		n.MustShell("mkdir /etc/systemd/system/web.service.d")
+		n.WriteFile("/etc/systemd/system/web.service.d/volume.conf", []byte(strings.Join(shown[:2], "\n")+"\n"), 0o644)
+		n.MustShell("systemctl daemon-reload && systemctl stop web")
+	}
+	says(t, alpha, add, 0, "web runs on alpha, and beta can take it over")
+	says(t, alpha, "clinit --wait move web beta", 0)
+	prints(t, beta, "cat /srv/data/web/starts", "alpha\nalpha\nbeta\n")
 }
 
 // says runs a command that has to end with a status and to print some texts.
