@@ -126,7 +126,7 @@ func (r *Rule) readAdmitted() {
 }
 
 func (r *Rule) reason(address netip.Addr) string {
-	return fmt.Sprintf("it used a port above 1023, which is open to all its users; to admit them all, type clnbd admit %s %s", r.id, address)
+	return fmt.Sprintf("it used a port above 1023, which is open to all its users; only if that machine has lost its disk, admit them all: type clnbd admit %s %s", r.id, address)
 }
 
 // Refusals has a line for each address that was refused lately, and has not been admitted since.
