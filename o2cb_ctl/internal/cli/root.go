@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"io"
 	"os/signal"
+	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -143,6 +144,7 @@ func WithStatus(status int, err error) error { return StatusError{status, err} }
 
 // Refuse prints the one line of an error and returns the exit status.
 func Refuse(w io.Writer, program, message string, status int) int {
+	message = strings.ReplaceAll(message, "\n", "; ") // errors.Join gives each error a line
 	fmt.Fprintf(w, "%s: %s\n", program, Visible(Plainly(message)))
 	return status
 }
