@@ -112,6 +112,9 @@ func (p *Preview) wasInterrupted() bool {
 	return p.Interrupted != nil && p.Interrupted.Unreadable == ""
 }
 
+// EndsOnline reports whether the cluster would be online after the plan, in the sense of [Status].Online.
+func (p *Preview) EndsOnline() bool { return p.Plan.Want != nil && isOnline(p.Plan.Want) }
+
 // Live returns the preview without the steps that need the cluster offline. The result shares its
 // clusters and findings with p.
 func (p *Preview) Live() *Preview {

@@ -109,6 +109,7 @@ func PrintPreviewed(ctx context.Context, env *front.Env, p *libo2cb.Preview, asJ
 	would := libo2cb.Report{
 		Cluster:          p.Cluster,
 		LocalNode:        p.LocalNode,
+		Online:           p.EndsOnline(),
 		Steps:            p.Plan.Steps,
 		Findings:         p.Findings,
 		SettingsFindings: p.SettingsFindings,
