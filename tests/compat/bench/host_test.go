@@ -21,7 +21,7 @@ import (
 
 // BenchmarkHostNames takes locks of several names in turn, and compares that with the calls of the C library.
 func BenchmarkHostNames(b *testing.B) {
-	for _, count := range []int{64, 1000} {
+	for _, count := range []int{16, 1000} {
 		b.Run(strconv.Itoa(count), func(b *testing.B) { benchmarkNames(b, count) })
 	}
 }
