@@ -58,3 +58,24 @@ func TestStaleViewExtendsWait(t *testing.T) {
 		t.Errorf("a wait ends after %v, and with a stale view after %v; want %v more", fresh, stale, maxStale)
 	}
 }
+
+// This node may not have read yet that the drained node has just taken a group.
+func TestDrainOfAnotherNodeWaitsForTheView(t *testing.T) {
+	now := time.Now()
+	p := placement.New(placement.Options{
+		PollInterval: time.Second,
+		Engine:       new(engine.Engine),
+		Member:       fixedView{view: member.View{Synced: true}},
+		Now:          func() time.Time { return now },
+		Uptime:       func() time.Duration { return time.Hour },
+	}, nil)
+	p.Reconcile()
+	w := New(p, Request{Goal: Drained, Node: "beta"})
+	if r := w.drained("beta"); r != nil {
+		t.Errorf("the view from before the drain gives %+v", r)
+	}
+	now = now.Add(5 * time.Second)
+	if r := w.drained("beta"); r == nil || r.Refusal != 0 {
+		t.Errorf("five polls later the result is %+v, want a success", r)
+	}
+}

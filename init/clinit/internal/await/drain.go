@@ -12,6 +12,9 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/internal/placement"
 )
 
+// newsPolls is how many poll intervals it takes until another node has read its drain, and this node has read its groups.
+const newsPolls = 3
+
 // drained answers when a node has no group of the cluster.
 func (w *Wait) drained(node string) *Result {
 	if node == w.p.Node && !w.p.View().Drained {
@@ -39,6 +42,10 @@ func (w *Wait) drained(node string) *Result {
 		}
 	}
 	if refusal == nil && node == w.p.Node && !w.surveyed() {
+		return nil
+	}
+	// Without this, a group that the other node took just before the drain would count as gone.
+	if refusal == nil && node != w.p.Node && w.p.Now().Sub(w.start) < newsPolls*w.p.PollInterval {
 		return nil
 	}
 	return cmp.Or(refusal, new(Result))
