@@ -51,7 +51,7 @@ func (f *Finder) cgroupOwners(table *cltab.Table, groups []string) map[string]st
 	for _, l := range table.Lines {
 		switch {
 		case !slices.Contains(groups, l.Group), !isService(l):
-			// The line is not a part of these services.
+			// The line belongs to another group, or only checks the service.
 		case l.GuestAction() != "", filepath.Base(l.Program()) == "hanfs":
 			// Guests and NFS packages have their own checks of their storage.
 		case l.Unit() == "":
