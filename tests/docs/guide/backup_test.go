@@ -46,6 +46,7 @@ func checkBackupStep(c *lab.Cluster, b Block) {
 	switch {
 	case strings.Contains(b.Text, restoresFiles):
 		beta.MustShell("cd /srv/data && grep -x monday book && stat -c %u:%g book | grep -x 7:8 && ls newer")
+		alpha.MustShell("stat -c %a /var/backups/data.tar.gz | grep -x 600")
 	case strings.Contains(b.Text, readsSnapshot):
 		alpha.MustShell("tar -xzOf /var/backups/data.tar.gz ./book | grep -x tuesday && grep -x wednesday /srv/data/book")
 		alpha.MustShell("o2cb_ctl heartbeat status --json | jq -e 'length == 1' && ! o2cb_ctl status --json | grep volume-ambiguous")
