@@ -174,7 +174,7 @@ func (s *scripter) importTwice() {
 	s.Log("a new node needs only import")
 	s.gamma.WriteFile("/root/nodes.json", s.alpha.Pull("/root/nodes.json"), 0o644)
 	onlyImport, _, _ := strings.Cut(line, " && o2cb_ctl apply")
-	s.gamma.MustShell("rm /etc/ocfs2/cluster.conf && " + onlyImport + " && o2cb_ctl check && test ! -e /sys/kernel/config/cluster/web")
+	s.gamma.MustShell("test ! -e /etc/ocfs2/cluster.conf && " + onlyImport + " && o2cb_ctl check && test ! -e /sys/kernel/config/cluster/web")
 
 	for _, n := range s.cluster.Nodes()[:2] {
 		n.MustShell("o2cb_ctl export --json | jq 'del(.clusters[0].nodes[2])' >/root/nodes.json && " + line)
