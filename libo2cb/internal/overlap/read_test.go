@@ -47,6 +47,21 @@ func TestReadDevice(t *testing.T) {
 	}
 }
 
+// The device of a stopped region may be about to be removed.
+func TestStoppedRegionIsNotOpened(t *testing.T) {
+	q := query{Root: t.TempDir()}
+	fixture.Write(t, q.Root, map[string]string{
+		"proc/self/mountinfo":                           "1 0 0:20 / " + q.Root + "/sys/kernel/config rw - configfs none rw\n",
+		"sys/kernel/config/cluster/web/heartbeat/A/dev": "sda\n",
+	})
+	for name, want := range map[string]bool{"A": false, "B": true} {
+		_, err := q.read(cluster.Region{Name: name, Device: "sda"})
+		if errors.Is(err, errStopped) != want {
+			t.Errorf("region %s: %v", name, err)
+		}
+	}
+}
+
 func TestFindWithoutAnswer(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
