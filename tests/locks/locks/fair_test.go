@@ -165,11 +165,12 @@ func leastShare(turns []int) (percent int) {
 	return 100 * slices.Min(turns) * len(turns) / total
 }
 
-// rotate has each client request the lock in its own way, and again after each release. It returns their turns.
+// rotate has each client request the lock in its own way, and again after each release. It returns their turns
+// from the moment when all have joined the queue.
 // The first client's node becomes the master of a new lock, and the other nodes start as newcomers.
 func (cs *clients) rotate(all []*client, how ...string) []int {
 	cs.t.Helper()
-	const rounds = 10
+	const startRounds, rounds = 15, 10
 	request := func(p *client, want string) { cs.send(p, how[slices.Index(all, p)%len(how)], want) }
 	holder := all[0]
 	request(holder, "granted")
@@ -177,12 +178,23 @@ func (cs *clients) rotate(all []*client, how ...string) []int {
 		request(p, "waiting")
 	}
 	turns := make([]int, len(all))
-	for range rounds * len(all) {
+	handOver := func() {
 		turns[slices.Index(all, holder)]++
 		cs.send(holder, "release", "")
 		previous := holder
 		holder, _ = cs.expect("granted", all...)
 		request(previous, "waiting")
+	}
+	// A node's first wait is outside the queue. It races with each ticket, so its length is random, but it must end.
+	for count := 0; slices.Min(turns) < 2; count++ {
+		if count == startRounds*len(all) {
+			cs.t.Fatalf("turns %v: a node outside the queue starves", turns)
+		}
+		handOver()
+	}
+	clear(turns)
+	for range rounds * len(all) {
+		handOver()
 	}
 	cs.send(holder, "release", "")
 	cs.drain(slices.DeleteFunc(slices.Clone(all), func(p *client) bool { return p == holder })...)
