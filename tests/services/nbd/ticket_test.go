@@ -3,6 +3,7 @@
 package nbd
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -43,20 +44,55 @@ func front(args []string) int {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
-	fmt.Println("listening")
 	for {
+		// On a busy emulator, the start of OpenSSL takes longer than the client waits for its handshake.
+		tls, err := startOpenSSL(args[2:])
+		if err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			return 1
+		}
+		fmt.Println("listening")
 		client, err := l.Accept()
 		if err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			return 1
 		}
-		go func() { fmt.Fprintln(os.Stderr, relay(client, args[1], args[2:])) }()
+		go func() { fmt.Fprintln(os.Stderr, relay(client, args[1], tls)) }()
 	}
 }
 
-// relay answers NBD_OPT_STARTTLS itself, and then passes the connection through an s_server of its own.
-func relay(client net.Conn, address string, options []string) error {
+// openSSL is an s_server that waits for the handshake of one connection.
+type openSSL struct {
+	process   *os.Process
+	encrypted net.Conn
+	toEncrypt io.Writer
+	decrypted io.Reader
+}
+
+func startOpenSSL(options []string) (*openSSL, error) {
+	dir, err := os.MkdirTemp("", "front")
+	if err != nil {
+		return nil, err
+	}
+	socket := filepath.Join(dir, "socket")
+	cmd := exec.Command("openssl", append([]string{"s_server", "-unix", socket, "-quiet", "-tls1_3", "-num_tickets", "2"}, options...)...)
+	cmd.Stderr = os.Stderr
+	in, inErr := cmd.StdinPipe()
+	out, outErr := cmd.StdoutPipe()
+	if err := errors.Join(inErr, outErr, cmd.Start()); err != nil {
+		return nil, err
+	}
+	conn, err := net.Dial("unix", socket)
+	for end := time.Now().Add(patience); err != nil && time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
+		conn, err = net.Dial("unix", socket)
+	}
+	return &openSSL{process: cmd.Process, encrypted: conn, toEncrypt: in, decrypted: out}, err
+}
+
+// relay answers NBD_OPT_STARTTLS itself, and then passes the connection through OpenSSL.
+func relay(client net.Conn, address string, tls *openSSL) error {
 	defer client.Close()
+	defer func() { _ = tls.process.Kill() }()
 	server, err := net.Dial("tcp", address)
 	if err != nil {
 		return err
@@ -73,25 +109,9 @@ func relay(client net.Conn, address string, options []string) error {
 			return err
 		}
 	}
-	dir, err := os.MkdirTemp("", "front")
-	if err != nil {
-		return err
-	}
-	socket := filepath.Join(dir, "socket")
-	openssl := exec.Command("openssl", append([]string{"s_server", "-unix", socket, "-quiet", "-tls1_3", "-num_tickets", "2"}, options...)...)
-	openssl.Stdin, openssl.Stdout, openssl.Stderr = server, server, os.Stderr
-	if err := openssl.Start(); err != nil {
-		return err
-	}
-	defer func() { _ = openssl.Process.Kill() }()
-	inner, err := net.Dial("unix", socket)
-	for end := time.Now().Add(patience); err != nil && time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
-		inner, err = net.Dial("unix", socket)
-	}
-	if err != nil {
-		return err
-	}
-	go func() { _, _ = io.Copy(client, inner) }()
-	_, err = io.Copy(inner, client)
+	go func() { _, _ = io.Copy(server, tls.decrypted) }()
+	go func() { _, _ = io.Copy(tls.toEncrypt, server) }()
+	go func() { _, _ = io.Copy(client, tls.encrypted) }()
+	_, err = io.Copy(tls.encrypted, client)
 	return err
 }
