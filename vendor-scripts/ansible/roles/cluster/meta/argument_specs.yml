@@ -40,7 +40,7 @@ argument_specs:
       o2cb_package:
         type: str
         default: o2cb
-        description: The name of the package, optionally with a version, such as o2cb=0.2.0.
+        description: The name of the package, optionally with a version, such as o2cb=0.7.0.
       o2cb_cltab:
         type: str
         default: ""
