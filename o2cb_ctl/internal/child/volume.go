@@ -126,7 +126,10 @@ func CheckResponds(ctx context.Context, device string) error {
 			return noAnswerError(device)
 		}
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return context.Cause(ctx) // an answer can arrive together with an interruption, which must still end the command
 }
 
 // readVolume is the job of ReadVolume.
