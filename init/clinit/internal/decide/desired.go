@@ -65,6 +65,13 @@ func Merge(shared DesiredState, copies Copies, node byte) (DesiredState, Copies)
 // the same serial.
 const serialStep = 1 << 8
 
+// digests is the number of different digests. It is a prime, so steps of serialStep reach each of them.
+const digests = 251
+
+// Digest reduces the serial to a number below 251, with which the owner of a group acknowledges a command. Next gives
+// each state another digest than the 250 states before it.
+func (s DesiredState) Digest() byte { return byte(s.Serial % digests) }
+
 // Next applies change to the current desired state. It returns the state to share, and the copies to store. micros is
 // the wall clock, which orders the commands of nodes that have not been in contact. It is 0 for a state that no
 // command has set, such as the level at boot, which is then older than any command.
@@ -83,7 +90,14 @@ func Next(
 	}
 	// The new serial is above every known one, and has this node's number in its low byte.
 	last := max(shared.Serial, copies.Replicated.Serial, copies.Pending.Serial, micros)
+	digest := byte((next.Serial + serialStep) % digests)
 	next.Serial = (last/serialStep+1)*serialStep + uint64(node)
+	// The digests follow a cycle. With arbitrary ones, the acknowledgement of an earlier command could pass for that of
+	// this one: a wait would answer from an old status, and a hung owner would seem to confirm a freeze. The search
+	// advances the serial by at most 65 ms.
+	for next.Digest() != digest {
+		next.Serial += serialStep
+	}
 	next.Second = 0
 	change(&next)
 	copies.Pending, copies.Applied = next, false

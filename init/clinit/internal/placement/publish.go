@@ -145,10 +145,8 @@ type acknowledgement struct {
 // notObserved is published until this node has surveyed its machine. It is not 0, which means that no details have been read.
 const notObserved = 1
 
-// serialDigest reduces the serial of a desired state to one byte. Two states most likely get different digests. The
-// result is always greater than notObserved, because 0 and notObserved are reserved. 251 is a prime that is small
-// enough for that.
-func serialDigest(w decide.DesiredState) byte { return byte(w.Serial%251) + notObserved + 1 }
+// serialDigest returns the digest of a desired state as it is published. The values 0 and notObserved are reserved.
+func serialDigest(w decide.DesiredState) byte { return w.Digest() + notObserved + 1 }
 
 // acknowledge advances the acknowledgement of a group. It reports whether the survey is still pending.
 func (p *Placement) acknowledge(name string) (pending bool) {
