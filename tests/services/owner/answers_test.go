@@ -265,6 +265,13 @@ func TestAnswers(t *testing.T) {
 	}
 }
 
+// stopBetweenLocks stops the daemon while it holds only its leases and the locks of its groups' names. Otherwise it lets
+// the daemon continue, and fails. With any other lock, even a shared one, a stopped daemon blocks the commands of the
+// other node as a silent one does.
+const stopBetweenLocks = `pid=` + daemonPID + `; kill -STOP $pid
+while grep -qv ') T ' /proc/$pid/task/*/stat; do sleep 0.1; done
+if readlink /proc/$pid/fd/* | grep ^/dlm/clinit/ | grep -Eqv '^/dlm/clinit/[ght]\.[^.]+(\.alive)?$'; then kill -CONT $pid; false; fi`
+
 // enter brings the cluster into a situation.
 func enter(t *testing.T, s situation, here, owner *lab.Node) {
 	t.Helper()
@@ -275,16 +282,8 @@ func enter(t *testing.T, s situation, here, owner *lab.Node) {
 		owner.MustShell("kill -USR1 " + daemonPID)
 		await(t, here, `clstat | grep -q "clinit does not run on node1, so nothing watches web there"`)
 	case ownerHangs:
-		for {
-			owner.MustShell("kill -STOP " + daemonPID)
-			await(t, here, `clstat | grep -q "stopped or hangs"`)
-			if here.Shell(`clstat --json | jq -e '.cluster | .hung and (.stale | not)'`).Status == 0 {
-				return
-			}
-			// It was stopped while it held a lock, which blocks the other node as a silent one does.
-			owner.MustShell("kill -CONT " + daemonPID)
-			await(t, here, "clstat")
-		}
+		await(t, owner, stopBetweenLocks)
+		await(t, here, `clstat | grep -q "clinit on node node1 is stopped or hangs"`)
 	case ownerIsSilent:
 		owner.PowerOff()
 		await(t, here, `clstat | grep -q "may have to wait"`)
