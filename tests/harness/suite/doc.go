@@ -16,7 +16,7 @@
 // "suite -h" lists the flags.
 //
 // It prints a line for each test that ends. The last lines name each failed test and subtest
-// with its first messages. What each test printed is kept in .cache/suite of this repository,
+// with its first and last messages. What each test printed is kept in .cache/suite of this repository,
 // in PACKAGE.TEST.log.
 //
 // Each test runs once. If a test fails only sometimes, the test or the product has a bug. The exception

@@ -14,7 +14,7 @@ import (
 // The summary shows this much of a failure. The log has the rest.
 const (
 	maxTests    = 10 // failed tests and subtests of one program
-	maxMessages = 3  // of one test
+	maxMessages = 4  // of one test
 	maxLines    = 14 // of one message
 	maxWidth    = 300
 )
@@ -148,7 +148,7 @@ func (s *totals) add(result Result) {
 	}
 }
 
-// explain prints the failed tests of a result with their first messages.
+// explain prints the failed tests of a result with their messages.
 func (r *Report) explain(result Result) {
 	fmt.Fprintf(r.w, "\nFAIL %s: %v\n", result.Name, result.Err)
 	failures := result.Output.failures()
@@ -157,17 +157,24 @@ func (r *Report) explain(result Result) {
 	}
 	for _, t := range failures[:min(len(failures), maxTests)] {
 		fmt.Fprintf(r.w, "  %s\n", t.name)
-		for _, message := range t.messages[:min(len(t.messages), maxMessages)] {
-			r.quote(message)
-		}
-		if more := len(t.messages) - maxMessages; more > 0 {
-			fmt.Fprintf(r.w, "    (%d more in the log)\n", more)
-		}
+		r.quoteMessages(t.messages)
 	}
 	if more := len(failures) - maxTests; more > 0 {
 		fmt.Fprintf(r.w, "  (%d more failed tests in the log)\n", more)
 	}
 	fmt.Fprintf(r.w, "  log: %s\n", result.Log)
+}
+
+// quoteMessages prints the messages of a test. Of many it prints the first and the last ones: what a helper has logged
+// cannot be told from an error, and a fatal error comes last.
+func (r *Report) quoteMessages(messages [][]string) {
+	if len(messages) > maxMessages {
+		omitted := []string{fmt.Sprintf("(%d more in the log)", len(messages)-maxMessages)}
+		messages = slices.Concat(messages[:maxMessages/2], [][]string{omitted}, messages[len(messages)-maxMessages/2:])
+	}
+	for _, message := range messages {
+		r.quote(message)
+	}
 }
 
 // quote prints a message. Of a long one it prints both ends: a script's error is at the end.

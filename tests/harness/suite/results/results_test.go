@@ -82,6 +82,7 @@ func TestOtherFailures(t *testing.T) {
 		{"panic", "=== RUN   TestA\n--- FAIL: TestA (0.00s)\npanic: nil map\n" + stack, "  TestA\n    panic: nil map"},
 		{"race", "=== RUN   TestA\n======\nWARNING: DATA RACE\nWrite at 0x1\n" + stack + "--- FAIL: TestA (0.00s)\n", "DATA RACE\n    Write at 0x1"},
 		{"script", "=== RUN   TestA\n    b.go:1: # start\n" + strings.Repeat("        > exec\n", 500) + "        FAIL: no match\n--- FAIL: TestA (0.00s)\n", "FAIL: no match"},
+		{"logs of a helper", "=== RUN   TestA\n" + strings.Repeat("    b.go:1: a step\n", 500) + "    b.go:2: never\n--- FAIL: TestA (0.00s)\n", "b.go:2: never"},
 		{"Log and Fail", "=== RUN   TestA\n    a_test.go:1: seed 7\n--- FAIL: TestA (0.00s)\n", "seed 7"},
 		{"after the tests", "=== RUN   TestA\n--- PASS: TestA (0.00s)\nPASS\ngoleak: a goroutine is left\n", "a goroutine is left"},
 		{"no test program", stack + "demo: no kernel\n", "demo: no kernel"},
