@@ -79,7 +79,8 @@ func TestWriters(t *testing.T) {
 			write()
 			check("Confirm", Confirm(disk, before, v, c))
 
-			defer time.AfterFunc(2*time.Second, write).Stop()
+			// Watch returns after the first read that finds a writer, so all nodes write between two reads.
+			defer time.AfterFunc(2*time.Second-time.Millisecond, write).Stop()
 			check("Watch", Watch(t.Context(), t.TempDir(), disk, v, c))
 		})
 	}

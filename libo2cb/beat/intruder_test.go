@@ -113,7 +113,7 @@ func TestIntrudersOtherSectors(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := volume.Slot{Number: 2, Node: 2, Generation: 9, Sequence: 100}
 		imagetest.BeatIn(t, r.path, other, s)
-		time.AfterFunc(liveness.Interval, func() {
+		time.AfterFunc(liveness.Interval-time.Millisecond, func() {
 			s.Sequence++
 			imagetest.BeatIn(t, r.path, other, s)
 		})

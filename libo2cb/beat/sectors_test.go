@@ -26,7 +26,7 @@ func TestOtherSectorsWithWrongClock(t *testing.T) {
 					imagetest.BeatIn(t, r.path, other, volume.Slot{Number: 2, Node: 2, Generation: 9, DeadTime: time.Minute, Sequence: uint64(time.Now().Add(offset).Unix())})
 				}
 				if write(); want != nil {
-					time.AfterFunc(liveness.Interval, write)
+					time.AfterFunc(liveness.Interval-time.Millisecond, write)
 				}
 				var w sectorWatch
 				found := w.begin(r.device, r.volume)
