@@ -30,7 +30,8 @@ const (
 const slowCall = 400 * time.Nanosecond
 
 // plannedProcessors returns how many processors the recorded costs may fill. Each call of a guest takes several of the
-// host, so a test puts about twice its recorded load on a slow host. The plan can be generous, because room checks the real load.
+// host, so a test puts about 2.5 times its recorded load on a slow host. The plan can be a little generous, because room
+// checks the real load. But room misses tests that first wait and then compute, and guests that compete need more time for the same work.
 func plannedProcessors() float64 {
 	const calls = 100
 	quickest := time.Hour
@@ -42,7 +43,7 @@ func plannedProcessors() float64 {
 		quickest = min(quickest, time.Since(began)/calls)
 	}
 	if quickest > slowCall {
-		return 0.7 * float64(runtime.GOMAXPROCS(0))
+		return 0.55 * float64(runtime.GOMAXPROCS(0))
 	}
 	return float64(runtime.GOMAXPROCS(0))
 }
