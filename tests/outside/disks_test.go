@@ -132,8 +132,7 @@ func attachNBD(r *run) {
 	for _, n := range r.nodes {
 		allowed = append(allowed, n.Addr())
 	}
-	// The guide of 0.6.0 has the second form of truncate.
-	p := r.page("clnbd.md", "truncate -s '>200M' /srv/data.img\n", "", "truncate -s 200M /srv/data.img\n", "", "/srv/data.img", mapped,
+	p := r.page("clnbd.md", "truncate -s '>200M' /srv/data.img\n", "", "/srv/data.img", mapped,
 		"192.0.2.1,192.0.2.2", strings.Join(allowed, ","), "192.0.2.9", r.store.Addr())
 	r.typeBlocks(p, 0, 2)
 }

@@ -4,7 +4,7 @@ package logtext
 
 import "testing"
 
-// TestReleasedSentences has sentences as version 0.6.0 writes and reads them. Never change a line here.
+// TestReleasedSentences has sentences as the releases have written them into logs. Never change a line here.
 // TestOwnSentences in package postmortem has the other sentences of the logs.
 func TestReleasedSentences(t *testing.T) {
 	for released, today := range map[string]string{

@@ -8,19 +8,18 @@ import "testing"
 type phase uint8
 
 const (
-	resting        phase = iota
-	testsEarly           // a try tests the flag before it waits for the gate
-	endsEarlyTest        // that test was granted, and has yet to remove the flag
-	awaitsGate           // in the kernel
-	readsHint            // it has the gate, as in the next three phases
-	testsLate            // the gate's value says that a flag may be raised
-	endsLateTest         // like endsEarlyTest
-	awaitsLock           // in the kernel
-	holdsYoung           // it has the lock and the gate
-	holdsRaised          // it also has the flag, and has yet to close the gate
-	holdsFlagged         // it has the lock and the flag
-	holdsUnflagged       // it has only the lock, as a holder of 0.6.0 does
-	lowers               // it has closed the lock, and has yet to remove the flag
+	resting       phase = iota
+	testsEarly          // a try tests the flag before it waits for the gate
+	endsEarlyTest       // that test was granted, and has yet to remove the flag
+	awaitsGate          // in the kernel
+	readsHint           // it has the gate, as in the next three phases
+	testsLate           // the gate's value says that a flag may be raised
+	endsLateTest        // like endsEarlyTest
+	awaitsLock          // in the kernel
+	holdsYoung          // it has the lock and the gate
+	holdsRaised         // it also has the flag, and has yet to close the gate
+	holdsFlagged        // it has the lock and the flag
+	lowers              // it has closed the lock, and has yet to remove the flag
 )
 
 // party is a node and its program.
@@ -31,7 +30,7 @@ type party struct {
 	patient bool // the call has no deadline, so it ignores flags
 }
 
-func (p party) holds() bool { return p.phase >= holdsYoung && p.phase <= holdsUnflagged }
+func (p party) holds() bool { return p.phase >= holdsYoung && p.phase <= holdsFlagged }
 
 // usesFlag reports whether the program has the flag open or claimed, so that a sweep leaves it alone.
 func (p party) usesFlag() bool {
@@ -49,7 +48,6 @@ type parties struct {
 
 // flagRules names the steps that are left out.
 type flagRules struct {
-	released                                bool // the last program follows 0.6.0
 	noKeptGate, noHint, noLateTest, noSweep bool
 }
 
@@ -63,16 +61,15 @@ func (r flagRules) next(s parties, visit func(parties, event)) (fault string) {
 	stale, quiet := false, true
 	for i, p := range s.all {
 		var others party
-		held, flagged := false, false
+		held := false
 		for j, o := range s.all {
 			if j != i {
 				others.gate = others.gate || o.gate
 				others.flag = others.flag || o.flag
 				held = held || o.holds()
-				flagged = flagged || o.holds() && o.phase != holdsUnflagged
 			}
 		}
-		if p.phase == awaitsLock && !p.patient && flagged {
+		if p.phase == awaitsLock && !p.patient && held {
 			return leftBehind
 		}
 		stale = stale || p.flag && r.noSweep
@@ -83,13 +80,9 @@ func (r flagRules) next(s parties, visit func(parties, event)) (fault string) {
 				visit(after, event{"program", i, action})
 			}
 		}
-		released := r.released && i == len(s.all)-1
-		try(func(p *party, hint *bool) string { return r.proceed(p, hint, others, held, released) })
-		for _, step := range []func(*party) string{lockWithoutDeadline, giveUp, kill, r.sweep} {
+		try(func(p *party, hint *bool) string { return r.proceed(p, hint, others, held) })
+		for _, step := range []func(*party) string{lockWithDeadline, lockWithoutDeadline, giveUp, kill, r.sweep} {
 			try(func(p *party, _ *bool) string { return step(p) })
-		}
-		if !released {
-			try(func(p *party, _ *bool) string { return lockWithDeadline(p) })
 		}
 	}
 	if stale && quiet {
@@ -99,12 +92,9 @@ func (r flagRules) next(s parties, visit func(parties, event)) (fault string) {
 }
 
 // proceed takes the next step of a try, of a Lock or of a holder. held says that another program holds the lock.
-func (r flagRules) proceed(p *party, hint *bool, others party, held, released bool) (action string) {
+func (r flagRules) proceed(p *party, hint *bool, others party, held bool) (action string) {
 	switch p.phase {
 	case resting:
-		if released {
-			return ""
-		}
 		p.phase = testsEarly
 		return "tries"
 	case testsEarly, testsLate:
@@ -138,9 +128,6 @@ func (r flagRules) proceed(p *party, hint *bool, others party, held, released bo
 		}
 		*hint = *hint && p.patient
 		*p = party{phase: holdsYoung, gate: !r.noKeptGate, flag: p.flag}
-		if released {
-			*p = party{phase: holdsUnflagged}
-		}
 		return "holds the lock"
 	case holdsYoung:
 		if others.flag {
@@ -207,7 +194,6 @@ func (r flagRules) sweep(p *party) (action string) {
 
 func TestFlags(t *testing.T) {
 	expect(t, search(flagRules{}.next), "")
-	expect(t, search(flagRules{released: true}.next), "")
 	for _, broken := range []flagRules{{noKeptGate: true}, {noHint: true}, {noLateTest: true}} {
 		expect(t, search(broken.next), leftBehind)
 	}

@@ -20,7 +20,7 @@ const (
 	// otherPrograms are the programs that a command may start besides one for each disk: itself, and ask-peers
 	// for the checks of doctor and for its verdict.
 	otherPrograms = 3
-	// statusCalls is the limit for status with 30 volumes. Release 0.6.0 makes about 50,000 calls.
+	// statusCalls is the limit for status with 30 volumes.
 	statusCalls = 19_000
 	// absentNodes is how many nodes are added that are switched off.
 	absentNodes = 100

@@ -12,8 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/o2cb-go/o2cb/tests/harness/lab"
-	"github.com/o2cb-go/o2cb/tests/harness/rig"
 )
 
 // occupy listens on all ports that only root can bind, until it is killed.
@@ -53,45 +51,40 @@ func (m *machine) restartServer() {
 	m.clnbd(0, "start", "server", "data")
 }
 
-// TestRootOnly: once a machine runs this version's client, the server refuses the ports that its users can bind.
+// TestRootOnly: once a machine runs clnbd's client, the server refuses the ports that its users can bind.
 // Each client that needs such a port works after the command that the server names.
 func TestRootOnly(t *testing.T) {
-	releases := rig.Releases(t)
-	old, today := rig.BuildRelease(t, releases[len(releases)-1]).Program, rig.Tool(t, "o2cb_ctl")
 	c, machines := start(t, 2)
 	client, server := machines[0], machines[1]
 	server.MustShell("umask 022; touch " + image)
 	server.serve(c, "16M")
 	server.MustShell("test $(stat -c %a " + image + ") = 600")
 
-	client.use(old)
+	const otherDevice = "/dev/nbd1"
+	stock := "nbd-client -N data " + server.Addr() + " " + otherDevice
+	read := "dd if=" + otherDevice + " of=/dev/null count=1 iflag=direct"
+	const disconnect = "nbd-client -d " + otherDevice
+	client.MustShell(stock)
+	client.expect("beside nbd-client", "admitted", server.Addr())
 	client.attach(server, "-t 5")
-	client.expect("beside a client of the last release", "admitted", server.Addr())
-	end := client.write("0")
-	client.use(today)
 	server.await("the server knows the new client", "test -e "+image+".clients/"+client.Addr()+".root")
-	client.expect("after the upgrade", "refused", server.Addr())
-	end()
-	if d := client.disk(); d.Reattached != 0 {
-		t.Errorf("the upgrade has closed the connection: %+v", d)
-	}
+	client.expect("beside clnbd", "refused", server.Addr())
+	client.MustShell(read + " && " + disconnect) // a connection from before stays open
 	client.clnbd(0, "detach", "data")
 	server.restartServer()
 	client.expect("after a restart of the server", "refused", server.Addr())
 	client.clnbd(0, "attach", "data")
 
-	// A second client at the same address has the last release. The first one does not end its admission.
-	client.Push(old, "/tmp/clnbd")
-	client.WriteFile("/tmp/second.conf", []byte("client second /dev/nbd1 "+server.Addr()+" 10809\n"), 0o644)
-	const second = "/tmp/clnbd -c /tmp/second.conf --dir /run/second "
-	client.Start(lab.Command{Args: strings.Fields(second + "-d")})
-	client.await("the second client is refused", second+"status | grep refused")
+	// nbd-client is a second client at the same address. The first one does not end its admission.
+	client.MustShell("! " + stock)
 	undo := server.admit()
-	client.MustShell(second + "attach || true")
-	client.await("the second client has the disk", second+"status")
+	client.await("nbd-client is admitted", stock)
+	client.MustShell(read)
 	client.clnbd(0, "detach", "data")
 	client.clnbd(0, "attach", "data")
-	client.MustShell(second + "detach second && " + second + "attach && " + second + "detach second")
+	client.MustShell(disconnect)
+	client.await("nbd-client connects again", stock)
+	client.MustShell(read + " && " + disconnect)
 	server.MustShell(undo)
 	client.expect("after "+undo, "refused", server.Addr())
 
@@ -109,8 +102,7 @@ func TestRootOnly(t *testing.T) {
 	// The machine goes back to nbd-client.
 	client.clnbd(0, "detach", "data")
 	server.restartServer()
-	stock := "nbd-client -N data " + server.Addr() + " " + device
 	client.MustShell("! " + stock)
 	server.admit()
-	client.MustShell(stock + " && dd if=" + device + " of=/dev/null count=1 iflag=direct && nbd-client -d " + device)
+	client.MustShell(stock + " && " + read + " && " + disconnect)
 }

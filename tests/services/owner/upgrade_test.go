@@ -48,7 +48,7 @@ func upgrade(t *testing.T, old, today string) {
 	for _, n := range c.Nodes() {
 		replaceDaemon(n, old)
 		n.WriteFile("/etc/cltab", []byte(strings.NewReplacer("DISK", c.Disk(1), "NODE", n.Name(), "LINK", link(n)).Replace(upgradeTable)), 0o644)
-		await(t, n, "clinit own run") // up to 0.4.0, a slow answer of the lock manager counts as a cluster group of that name
+		await(t, n, "clinit own run")
 	}
 	const settled = `clstat --json | jq -e '[.groups[] | select(.name != "own") | .state + .cluster.there | test("DONE")] | length == 4 and all'`
 	move := func(from *lab.Node, group string, to *lab.Node) {

@@ -37,7 +37,6 @@ func upgradeHosts(t *testing.T, extension, today, installer string) {
 		h.Disk(0), hosts[0].Addr(), hosts[1].Addr()))
 	booted.Together(t, hosts, "echo 'client data /dev/nbd0 "+server.Addr()+" 10809' >/etc/clnbd.conf && systemctl start clnbd && clnbd status")
 	virt.Form(t, hosts, "/dev/nbd0")
-	hosts[1].MustRun("o2cb_ctl", "libvirt", "enable") // alpha gets the hook from its upgrade
 	r := &hookRig{t, h, hosts[0], hosts[1], h.NewGuest(t, "vm1")}
 	r.g.Define(t, hosts...)
 	r.start(r.alpha)
@@ -48,7 +47,6 @@ func upgradeHosts(t *testing.T, extension, today, installer string) {
 		r.g.AwaitWrites(t, r.alpha)
 		r.heldBy(r.alpha)
 	}
-	r.alpha.MustShell("test ! -e " + virt.Volume + "/.o2cb-guests/enabled")
 	r.g.WantBoots(t, 1)
 	r.g.Shutdown(t, r.alpha)
 	r.g.Verify(t, r.beta)

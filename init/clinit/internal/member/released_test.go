@@ -10,7 +10,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/internal/decide"
 )
 
-// The texts in this file are those that nodes of version 0.6.0 write and read. Never change them.
+// The texts in this file are those that nodes of the last release write and read. Never change them.
 
 func TestReleasedOffers(t *testing.T) {
 	want := []decide.Offer{{Node: "alpha"}, {Node: "beta", Runs: true}, {Node: "gamma", Refusal: "no memory"}}

@@ -43,7 +43,7 @@ func TestTimersMove(t *testing.T) {
 	expect("started by the last owner", alpha, "a.timer", false)
 	expect("not started by the last owner", alpha, "b.timer", true)
 
-	// Version 0.6.0 starts the timer, and leaves the notes as they are.
+	// An owner starts the timer, and writes no record.
 	alpha.PutTimer("g0", "a.timer", ran)
 	move(alpha, beta)
 	clear(beta.heldLease("g0").timers)

@@ -41,7 +41,7 @@ func NotifyExpired(ctx context.Context, m host.Machine, c *cluster.Cluster, regi
 // expiryValue returns the value by which a notice of expiry names one write of a heartbeat. It must hide the generation,
 // or the receiver would take the message for a notice of a fence, and reset at once.
 //
-// Versions up to 0.2.0 ignore the value. Later ones compute it too, so the formula never changes.
+// Nodes with another version compute it too, so the formula never changes.
 func expiryValue(region string, generation, sequence uint64) uint64 {
 	digest := sha256.Sum256(fmt.Appendf(nil, "o2cb-expired %s %d %d", region, generation, sequence))
 	return binary.BigEndian.Uint64(digest[:])

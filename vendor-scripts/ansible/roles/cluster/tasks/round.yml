@@ -2,7 +2,6 @@
 ---
 # See "converge" in o2cb_ctl(8). The input and the output can contain passwords, so main.yml reports the failures.
 # The filter bool would take y for false, although the check of the role's arguments accepts it as true.
-# An older o2cb_ctl refuses the keys fence_restart, watchdog_fencing and nfs_packages, so they are only sent if their variables are set.
 - name: Run o2cb_ctl converge
   ansible.builtin.command:
     argv: ["{{ __o2cb_program.stdout | default('o2cb_ctl') }}", converge]
@@ -17,12 +16,13 @@
           'slots': o2cb_slots | int,
           'storage_fencing': none if o2cb_storage_fencing | default(none) is none else o2cb_storage_fencing is truthy(convert_bool=true),
           'fence_after': o2cb_fence_after | string,
+          'fence_restart': none if o2cb_fence_restart | default(none) is none else o2cb_fence_restart is truthy(convert_bool=true),
+          'watchdog_fencing': none if o2cb_watchdog_fencing | default(none) is none else o2cb_watchdog_fencing | string,
           'cltab': o2cb_cltab,
           'cltab_private': o2cb_cltab_private is truthy(convert_bool=true),
+          'nfs_packages': o2cb_nfs_packages or none,
           'dry_run': __o2cb_check | bool
-        } | combine({} if o2cb_fence_restart | default(none) is none else {'fence_restart': o2cb_fence_restart is truthy(convert_bool=true)})
-          | combine({} if o2cb_watchdog_fencing | default(none) is none else {'watchdog_fencing': o2cb_watchdog_fencing | string})
-          | combine({'nfs_packages': o2cb_nfs_packages} if o2cb_nfs_packages else {}),
+        },
         'previous': __o2cb_results | selectattr('stdout', 'defined') | map(attribute='stdout') | map('from_json') | list
       } | to_json }}
   register: __o2cb_round
