@@ -182,7 +182,7 @@ func (c *convergence) examine(ctx context.Context) (m *members, added []*node, e
 	err = each(c.nodes, func(n *node) (err error) {
 		files := c.files
 		files.Node = n.name
-		if _, err = call(ctx, n, machine.StepSettle, struct{}{}); err != nil {
+		if _, err = call(ctx, n, machine.StepSettle, machine.Program{Version: cli.Version()}); err != nil {
 			return err
 		}
 		if n.facts, err = call(ctx, n, machine.StepLook, question); err != nil {

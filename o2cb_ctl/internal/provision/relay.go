@@ -10,7 +10,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
+
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 )
 
 // Under Converge, the nodes cannot call each other. A tool such as Ansible runs the command on all nodes, collects
@@ -29,8 +32,16 @@ type Round struct {
 // Answer is the result of a step. Only converge itself reads it.
 type Answer struct {
 	Round    int    `json:"round"`
-	Question string `json:"question"` // the name of the step, and a checksum of its argument
+	Question string `json:"question"` // the name of the step, a checksum of its argument, and the version of the program
 	Reply    string `json:"reply"`    // in base64, so that no tool takes a part of it for a template
+}
+
+// version returns the version of the program that has done the step, or "".
+func (a Answer) version() string {
+	if words := strings.Fields(a.Question); len(words) > 2 {
+		return words[2]
+	}
+	return ""
 }
 
 // errWaiting ends a round: the next step needs an answer that another node has not sent yet.
@@ -95,7 +106,7 @@ func checksum(salt string, text []byte) string {
 func (r *relay) connect(_ context.Context, n *node) error {
 	n.relay = r
 	n.ask = func(ctx context.Context, step string, question []byte) ([]byte, error) {
-		id := step + " " + checksum("", question)
+		id := step + " " + checksum("", question) + " " + cli.Version()
 		reply, due, err := r.replay(n.name, id)
 		if !due {
 			return reply, err
@@ -133,8 +144,12 @@ func (r *relay) replay(name, id string) (reply []byte, due bool, err error) {
 		r.waiting = true
 		return nil, false, errWaiting
 	case round.Answers[i].Question != id:
-		r.fault = fmt.Errorf("%s has done a different step than %s expects: install the same version on all nodes",
-			name, r.own.Node)
+		// With two versions, this happens at the first step, which changes nothing.
+		r.fault = cli.CheckVersion(name, round.Answers[i].version())
+		if r.fault == nil {
+			r.fault = fmt.Errorf("%s has done a different step than %s expects: start again without previous results",
+				name, r.own.Node)
+		}
 		return nil, false, r.fault
 	}
 	r.used[name]++

@@ -13,7 +13,8 @@
 // [Converge] (converge.go, desired.go) combines Init and AddNode for a tool such as Ansible. That tool
 // carries the answers between the nodes, in place of ssh (relay.go).
 //
-// All of these reach the nodes and report to the user in one way. [Session] (shared.go) lends that to package clinitadd.
+// All of these need the same version on all nodes, and reach them and report to the user in one way.
+// [Session] (shared.go) lends that to package clinitadd.
 //
 // The package uses these words:
 //   - A member is a node that is in the cluster already.
@@ -32,6 +33,7 @@ import (
 	"errors"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
@@ -99,7 +101,7 @@ func (s *session) withShell(do func() error) error {
 
 // login connects to the nodes one after the other, because ssh and sudo may prompt the user. It returns a problem for
 // each node that refuses the login. If there is none, it waits until the nodes have finished any step that an
-// interrupted command has left running.
+// interrupted command has left running. It ends the operation if a node has another version.
 func (s *session) login(ctx context.Context, nodes []*node) (found Problems, err error) {
 	for _, n := range nodes {
 		err := s.connect(ctx, n)
@@ -112,7 +114,25 @@ func (s *session) login(ctx context.Context, nodes []*node) (found Problems, err
 	if len(found) > 0 {
 		return found, nil
 	}
-	return nil, do(ctx, nodes, machine.StepSettle, struct{}{})
+	return nil, s.refuse(settle(ctx, nodes))
+}
+
+// settle takes the first step on each node, and returns a problem for each that has another version.
+func settle(ctx context.Context, nodes []*node) (found Problems, err error) {
+	programs := make([]machine.Program, len(nodes))
+	err = each(nodes, func(n *node) (err error) {
+		programs[slices.Index(nodes, n)], err = call(ctx, n, machine.StepSettle, machine.Program{Version: cli.Version()})
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	for i, n := range nodes {
+		if mismatch, is := errors.AsType[*cli.VersionError](cli.CheckVersion(n.name, programs[i].Version)); is {
+			found.Add(n.name, mismatch.Found(), mismatch.Fix())
+		}
+	}
+	return found, nil
 }
 
 // interview prompts for the cluster, the nodes and the disk, unless they are known already, and for the mount point.

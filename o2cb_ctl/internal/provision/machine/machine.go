@@ -5,9 +5,9 @@
 // be repeated after a failure at any point. "node add" and "node remove" use the same steps.
 //
 // Each exported method of [Machine] that steps.go lists is a step: package provision calls it on any node, with a
-// question and an answer in JSON. The nodes may run different versions, so some fields are absent from the answers of
-// an older one. The table is /etc/cltab, which defines the groups (services) that the daemon clinit runs. A volume is
-// an OCFS2 file system.
+// question and an answer in JSON. The first step compares the versions, so the other steps can change in any release.
+//
+// The table is /etc/cltab, which defines the groups (services) that the daemon clinit runs. A volume is an OCFS2 file system.
 package machine
 
 import (

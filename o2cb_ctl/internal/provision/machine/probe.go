@@ -14,7 +14,7 @@ import (
 
 // Before init erases a disk, it proves that all nodes see the same one. One node writes a random text, the probe, into
 // one block. The others read that block, and the first node then restores its old content. Between the nodes, the
-// steps are called "mark" and "read-mark", as in earlier versions.
+// steps are called "mark" and "read-mark".
 
 // probeOffset is where a disk is written to find out whether others see the same disk. mkfs.ocfs2
 // overwrites this place anyway.
