@@ -61,3 +61,23 @@ func TestWaitsFor(t *testing.T) {
 		t.Errorf("without a process: %q", got)
 	}
 }
+
+// TestFormsOfWait: each form alone is enough. 0.7.0 has only the two files, and the next release only the record.
+func TestFormsOfWait(t *testing.T) {
+	want := Wait{DiskAbsent, "its disk arrives"}
+	for _, lost := range [][]string{{"wait"}, {"reason", "waiting"}} {
+		p := MountPoint{newRoot(t), "/srv"}
+		waitLock, err := p.Lock()
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer waitLock.Close()
+		err = p.Announce(want)
+		for _, kind := range lost {
+			err = errors.Join(err, os.Truncate(p.file(kind), 0))
+		}
+		if got := p.WaitsFor(); err != nil || got != want {
+			t.Errorf("without %s: %q, %v", lost, got, err)
+		}
+	}
+}

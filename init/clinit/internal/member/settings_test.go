@@ -20,5 +20,13 @@ func TestWrittenDefaultsDoNotDiffer(t *testing.T) {
 		if got := infos.nodes(map[string]peer{"beta": {}})[0].Differs; len(got) != want {
 			t.Errorf("%+v: got %q", theirs, got)
 		}
+		if equal := settingsSum(&theirs) == settingsSum(own); equal != (want == 0) {
+			t.Errorf("%+v: the checksums are equal: %t", theirs, equal)
+		}
+		// 0.7.0 publishes the sum of the values that are written out, and compares with matchesSettings.
+		released := sumWithTiming(&theirs, theirs.Timing())
+		if matchesSettings(released, own) != (want == 0) || matchesSettings(settingsSum(own), &theirs) != (want == 0) {
+			t.Errorf("%+v: the result differs beside 0.7.0", theirs)
+		}
 	}
 }
