@@ -10,12 +10,19 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/stack"
 	"github.com/o2cb-go/o2cb/tests/harness/lab"
+	"github.com/o2cb-go/o2cb/tests/harness/rig"
 )
 
-// TestStockKernel is the life of a cluster with a mounted volume on Debian's own
-// kernel, which has debugfs and more modules that come along.
+// TestStockKernel runs on Debian's own kernel, with two processors. It has debugfs, and more modules that come along.
+// The library and the command share the guests, because the boot in QEMU is expensive.
 func TestStockKernel(t *testing.T) {
-	c := lab.Start(t, lab.QEMU(), lab.Nodes(2), lab.Disk("data", "64M"))
+	c := lab.Start(t, lab.QEMU(), lab.Processors(2), lab.Nodes(2), lab.Disk("data", "64M"))
+	checkLibraryOnStock(t, c)
+	checkCommandOnStock(t, c)
+}
+
+// checkLibraryOnStock is the life of a cluster with a mounted volume. It leaves the nodes as they have booted.
+func checkLibraryOnStock(t *testing.T, c *lab.Cluster) {
 	configure(t, c)
 	var before []string
 	for _, n := range c.Nodes() {
@@ -40,5 +47,41 @@ func TestStockKernel(t *testing.T) {
 		ask[json.RawMessage](t, n, "offline")
 		ask[stack.Unloaded](t, n, "unload")
 		same(t, "after unload on "+n.Name(), surroundings(t, n), before[i])
+	}
+}
+
+// checkCommandOnStock starts the cluster with o2cb_ctl, and takes one lock from both nodes. The disk has a volume already.
+func checkCommandOnStock(t *testing.T, c *lab.Cluster) {
+	o2cbCtl := rig.Tool(t, "o2cb_ctl")
+	rig.OnlineWithDefaults(t, c)
+	rig.Heartbeat(t, c)
+
+	for _, n := range c.Nodes() {
+		r := n.MustRun(o2cbCtl, "lock", "smoke", "one", "--", "hostname")
+		if r.Stdout != n.Name()+"\n" {
+			t.Errorf("under the lock %s says %q", n.Name(), r.Stdout)
+		}
+	}
+
+	var st libo2cb.Status
+	r := c.Node(0).MustRun(o2cbCtl, "status", "--json")
+	if err := json.Unmarshal([]byte(r.Stdout), &st); err != nil {
+		t.Fatalf("status --json: %v\n%s", err, r.Stdout)
+	}
+	if !st.Online || st.Stack.DebugFS == "" {
+		t.Errorf("online %v, debugfs %q; want both", st.Online, st.Stack.DebugFS)
+	}
+	for _, n := range st.Cluster.Nodes {
+		if n.Live == nil || !*n.Live {
+			t.Errorf("debugfs does not tell that node %s is live:\n%s", n.Name, r.Stdout)
+		}
+	}
+	if peer := st.Cluster.Nodes[1]; peer.Connected == nil || !*peer.Connected {
+		t.Errorf("debugfs does not tell that node0 is connected to node1:\n%s", r.Stdout)
+	}
+	t.Logf("%s", c.Node(0).MustRun(o2cbCtl, "status").Stdout)
+
+	for _, n := range c.Nodes() {
+		n.MustRun(o2cbCtl, "heartbeat", "status")
 	}
 }

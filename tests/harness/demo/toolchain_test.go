@@ -72,7 +72,7 @@ func TestToolchainFirst(t *testing.T) {
 		}
 		return os.Remove(filepath.Join(dir, "fetched")) == nil
 	}
-	for _, target := range []string{"demo", "test", "smoke", "lab-shell"} {
+	for _, target := range []string{"demo", "test", "lab-shell"} {
 		if fetches(target, "go1.19.8") {
 			t.Errorf("make %s fetches packages for an old Go", target)
 		}

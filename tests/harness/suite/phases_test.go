@@ -65,10 +65,10 @@ func TestNames(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	for _, name := range shortNames(shortList + smokeList) {
+	for _, name := range shortNames(shortList) {
 		pkg, test, _ := strings.Cut(name, ".")
 		if !strings.Contains(strings.Join(byName[pkg].Tests, ""), "\nfunc "+test+"(") {
-			t.Errorf("there is no test %s; correct short.txt or smoke.txt", name)
+			t.Errorf("there is no test %s; correct short.txt", name)
 		}
 	}
 }

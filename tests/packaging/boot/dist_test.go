@@ -13,17 +13,23 @@ import (
 	"testing"
 
 	"github.com/o2cb-go/o2cb/tests/harness/repo"
+	"github.com/o2cb-go/o2cb/tests/harness/rig"
 )
 
-// TestDist builds the packages for another processor, on a machine without rpmbuild and into a
-// folder with a blank in its name, and looks into the one that comes out.
+// TestDist builds the packages on a machine without rpmbuild and into a folder with a blank in its name, and looks
+// into the one that comes out. In make soak it builds for another processor, which compiles the whole product again.
 func TestDist(t *testing.T) {
+	arch, machine := "amd64", elf.EM_X86_64
+	if rig.Soaking() {
+		arch, machine = "arm64", elf.EM_AARCH64
+	}
 	dist := filepath.Join(t.TempDir(), "my packages")
 	notes, old := filepath.Join(dist, "notes.txt"), filepath.Join(dist, "o2cb_0.1.0_amd64.deb")
 	if err := errors.Join(os.Mkdir(dist, 0o755), os.WriteFile(notes, nil, 0o644), os.WriteFile(old, nil, 0o644)); err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.CommandContext(t.Context(), "make", "-s", "-C", repo.Path(), "dist", "ARCH=arm64", "DIST="+dist)
+	// Other tests run bin/o2cb_ctl meanwhile, so it is not built again.
+	cmd := exec.CommandContext(t.Context(), "make", "-s", "-C", repo.Path(), "--old-file=build", "dist", "ARCH="+arch, "DIST="+dist)
 	cmd.Env = append(os.Environ(), "PATH="+pathWithout(t, "rpmbuild"))
 	out, err := cmd.CombinedOutput()
 	if err != nil {
@@ -36,7 +42,7 @@ func TestDist(t *testing.T) {
 		t.Errorf("it has deleted a file of the user: %v", err)
 	}
 	found, err := filepath.Glob(filepath.Join(dist, "*"))
-	if err != nil || len(found) != 1 || !strings.HasSuffix(found[0], "_arm64.deb") {
+	if err != nil || len(found) != 1 || !strings.HasSuffix(found[0], "_"+arch+".deb") {
 		t.Fatalf("it built %q, %v", found, err)
 	}
 
@@ -49,11 +55,11 @@ func TestDist(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer program.Close()
-	if program.Machine != elf.EM_AARCH64 {
+	if program.Machine != machine {
 		t.Errorf("the program in %s is for %v", filepath.Base(found[0]), program.Machine)
 	}
 	control, err := os.ReadFile(filepath.Join(tree, "DEBIAN/control"))
-	if err != nil || !strings.Contains(string(control), "\nArchitecture: arm64\n") {
+	if err != nil || !strings.Contains(string(control), "\nArchitecture: "+arch+"\n") {
 		t.Errorf("control: %v\n%s", err, control)
 	}
 	followLinks(t, filepath.Join(tree, "usr/share/doc/o2cb"))
