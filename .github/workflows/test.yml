@@ -16,8 +16,13 @@ concurrency:
 
 jobs:
   test:
+    name: share ${{ matrix.share }}
     runs-on: ubuntu-latest
-    timeout-minutes: 120
+    timeout-minutes: 70
+    strategy:
+      fail-fast: false
+      matrix:
+        share: [1, 2, 3, 4] # together they have all tests
     container:
       image: golang:1.27-bookworm
       # The tests boot kernels, and install the packages on clean Debian systems.
@@ -27,7 +32,9 @@ jobs:
         with:
           fetch-depth: 0 # the tests of upgrades build the last release
       - name: Test
-        timeout-minutes: 110 # leaves time to keep the logs
+        timeout-minutes: 60 # leaves time to keep the logs
+        env:
+          SHARE: ${{ matrix.share }}
         run: |
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
           # The machines' memory lies there, and is mapped as a program.
@@ -37,7 +44,7 @@ jobs:
         if: failure()
         uses: actions/upload-artifact@v4
         with:
-          name: logs-${{ github.run_attempt }}
+          name: logs-share-${{ matrix.share }}-${{ github.run_attempt }}
           path: |
             .cache/phases
             .cache/unit/*.log

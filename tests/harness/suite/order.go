@@ -13,8 +13,8 @@ import (
 	"strings"
 )
 
-// recorded has the time and the processor time that each test once took, in seconds. It only decides the order: a
-// missing or outdated line costs some time and nothing else. -record renews it.
+// recorded has the time and the processor time that each test once took, in seconds. It decides the order and the
+// shares. A missing or outdated line costs some time and nothing else. -record renews it.
 //
 //go:embed seconds.txt
 var recorded string

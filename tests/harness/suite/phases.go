@@ -4,7 +4,9 @@ package main
 
 import (
 	"errors"
+	"fmt"
 	"os/exec"
+	"path"
 	"slices"
 	"strings"
 
@@ -21,7 +23,7 @@ type phase struct {
 var needMounts = []string{"packaging/ansible", "packaging/confined", "packaging/distributions", "packaging/ubuntu", "services/vms", "outside"}
 
 // alone are the packages with time limits that guests would miss on a busy machine.
-// With -rest they run in these phases. The virtual machines run while the test from outside sets up its cluster.
+// Without -run they run in these phases. The virtual machines run while the test from outside sets up its cluster.
 var alone = []phase{
 	{"Resource agents, alone: a busy machine makes their monitors time out:", []string{"./services/ocf"}},
 	{"Virtual machines and the test from outside, alone: they have the default timeouts:", []string{"./outside", "./services/vms"}},
@@ -36,11 +38,59 @@ func phases(o *options) ([]phase, error) {
 	if err != nil {
 		return nil, err
 	}
+	packages, err = withNames(packages, o.subjects)
+	if err != nil {
+		return nil, err
+	}
+	packages, err = withShare(packages, o.share)
+	if err != nil {
+		return nil, err
+	}
 	all := arrange(o, packages, exec.Command("unshare", "--mount", "true").Run() == nil)
 	if !slices.ContainsFunc(all, func(p phase) bool { return len(p.packages) > 0 }) {
 		return nil, errors.New("no package in tests has such tests")
 	}
 	return all, nil
+}
+
+// withNames returns the packages that have one of the names, or all if there are no names. A name is that of the
+// reports, or a folder below tests.
+func withNames(packages []find.Package, names []string) ([]find.Package, error) {
+	if len(names) == 0 {
+		return packages, nil
+	}
+	selected := make(map[string]bool)
+	for _, name := range names {
+		dir := strings.TrimPrefix(path.Clean(name), "tests/")
+		found := false
+		for _, p := range packages {
+			if len(p.Tests) > 0 && (find.ShortName(p.Name) == dir || strings.HasPrefix(p.Name+"/", dir+"/")) {
+				selected[p.Name] = true
+				found = true
+			}
+		}
+		if !found {
+			return nil, fmt.Errorf("there is no package of tests %q; tests/README.md lists them", name)
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(packages), func(p find.Package) bool { return !selected[p.Name] }), nil
+}
+
+// withShare returns the packages that have a test in a share. The others need not be built.
+func withShare(packages []find.Package, share int) ([]find.Package, error) {
+	if share == 0 {
+		return packages, nil
+	}
+	tests, err := find.LabTests(packages)
+	if err != nil {
+		return nil, err
+	}
+	dealt := newDeal(readRecord(recorded))
+	needed := make(map[string]bool)
+	for _, t := range tests {
+		needed[t.Dir] = needed[t.Dir] || dealt.includes(share, t.String())
+	}
+	return slices.DeleteFunc(slices.Clone(packages), func(p find.Package) bool { return !needed[p.Name] }), nil
 }
 
 // arrange selects from all packages of the module, and divides them into phases.
@@ -59,6 +109,8 @@ func arrange(o *options, packages []find.Package, mayMount bool) []phase {
 	all := []phase{{packages: patterns}}
 	if o.rest {
 		all[0].title = "All other tests on real kernels:"
+	}
+	if o.only.String() == "" { // a pattern need not match a test in each phase
 		for _, a := range alone {
 			a.packages = slices.DeleteFunc(slices.Clone(a.packages), func(p string) bool { return !slices.Contains(all[0].packages, p) })
 			all[0].packages = slices.DeleteFunc(all[0].packages, func(p string) bool { return slices.Contains(a.packages, p) })

@@ -24,7 +24,7 @@ func TestPhases(t *testing.T) {
 		mayMount bool
 		want     string
 	}{
-		{"", true, "[./a ./outside ./services/ocf]"},
+		{"", true, "[./a][./services/ocf][./outside]"},
 		{"-rest", true, "[./a][./services/ocf][./outside]"},
 		{"-rest", false, "[./a][./services/ocf][]"},
 		{"-run TestA", true, "[./a ./outside ./services/ocf ./tree]"},
@@ -39,6 +39,29 @@ func TestPhases(t *testing.T) {
 		}
 		if got != c.want {
 			t.Errorf("suite %s, mounts %v: the phases are %s, want %s", c.args, c.mayMount, got, c.want)
+		}
+	}
+}
+
+// TestWithNames: a package is found by its name in the reports, by its folder, and by its group.
+func TestWithNames(t *testing.T) {
+	var packages []find.Package
+	for _, name := range []string{"cluster/monitor", "locks/chaos", "outside", "services/nbd", "services/nbdtools"} {
+		packages = append(packages, find.Package{Name: name, Tests: []string{"package p"}})
+	}
+	for names, want := range map[string]string{
+		"monitor outside":       "cluster/monitor outside",
+		"./tests/services/nbd/": "services/nbd",
+		"services nbd":          "services/nbd services/nbdtools",
+		"monitor mointor":       "",
+	} {
+		selected, err := withNames(packages, strings.Fields(names))
+		var got []string
+		for _, p := range selected {
+			got = append(got, p.Name)
+		}
+		if strings.Join(got, " ") != want || (err != nil) != (want == "") {
+			t.Errorf("%s: %q, %v", names, got, err)
 		}
 	}
 }
