@@ -142,8 +142,8 @@ func TestJoinIgnoresOtherDisks(t *testing.T) {
 	rig.Await(t, s.b, "the end of the check", checkHasEnded, explain)
 }
 
-// TestReturnWithoutWait has two cases in which node1 does not know that it should wait. So node0 must keep the heartbeat of the volume
-// that it unmounts, although node1 has used the other one last.
+// TestReturnWithoutWait has a case in which node1 does not know that it should wait, and one in which it has the last release.
+// So node0 must keep the heartbeat of the volume that it unmounts, although node1 has used the other one last.
 func TestReturnWithoutWait(t *testing.T) {
 	rig.Soak(t) // overlap.TestTwoNodes has the rule
 	t.Parallel()

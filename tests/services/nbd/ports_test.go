@@ -11,7 +11,6 @@ import (
 	"syscall"
 	"testing"
 	"time"
-
 )
 
 // occupy listens on all ports that only root can bind, until it is killed.
