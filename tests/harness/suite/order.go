@@ -81,7 +81,7 @@ func (q *queue) next(force bool) *test {
 // ended gives back the share of a test that next has returned.
 func (q *queue) ended(t *test) { q.spare += q.cost(t).load() }
 
-// remember renews the record of these tests.
+// remember renews the record of these tests. It writes the costs for a host that is not slow, wherever it runs.
 func remember(module string, tests []*test) error {
 	file := filepath.Join(module, "harness/suite/seconds.txt")
 	text, err := os.ReadFile(file) // with the earlier phases of this run
@@ -89,8 +89,12 @@ func remember(module string, tests []*test) error {
 		return err
 	}
 	costs := readRecord(string(text))
+	scale := cost{seconds: 1, processor: 1}
+	if isSlowHost() {
+		scale = slowness
+	}
 	for _, t := range tests {
-		costs[t.String()] = cost{t.time.Seconds(), t.processor.Seconds()}
+		costs[t.String()] = cost{t.time.Seconds() / scale.seconds, t.processor.Seconds() / scale.processor}
 	}
 	var out strings.Builder
 	for _, name := range slices.Sorted(maps.Keys(costs)) {

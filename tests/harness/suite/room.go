@@ -29,10 +29,11 @@ const (
 // slowCall is the time of a system call above which a host counts as slow. Mitigations for old processors cause that.
 const slowCall = 400 * time.Nanosecond
 
-// plannedProcessors returns how many processors the recorded costs may fill. Each call of a guest takes several of the
-// host, so a test puts about 2.5 times its recorded load on a slow host. The plan can be a little generous, because room
-// checks the real load. But room misses tests that first wait and then compute, and guests that compete need more time for the same work.
-func plannedProcessors() float64 {
+// slowness is how many times its recorded cost a test needs on a slow host. Each call of a guest takes several of the host.
+var slowness = cost{seconds: 1.3, processor: 2.7}
+
+// isSlowHost times a system call.
+func isSlowHost() bool {
 	const calls = 100
 	quickest := time.Hour
 	for range 100 {
@@ -42,7 +43,14 @@ func plannedProcessors() float64 {
 		}
 		quickest = min(quickest, time.Since(began)/calls)
 	}
-	if quickest > slowCall {
+	return quickest > slowCall
+}
+
+// plannedProcessors returns how many processors the recorded costs may fill. On a slow host the plan is a little more
+// generous than slowness allows, because room checks the real load. But room misses tests that first wait and then
+// compute, and guests that compete need more time for the same work.
+func plannedProcessors() float64 {
+	if isSlowHost() {
 		return 0.55 * float64(runtime.GOMAXPROCS(0))
 	}
 	return float64(runtime.GOMAXPROCS(0))
