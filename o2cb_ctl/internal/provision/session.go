@@ -99,10 +99,20 @@ func (s *session) withShell(do func() error) error {
 	return do()
 }
 
-// login connects to the nodes one after the other, because ssh and sudo may prompt the user. It returns a problem for
-// each node that refuses the login. If there is none, it waits until the nodes have finished any step that an
-// interrupted command has left running. It ends the operation if a node has another version.
-func (s *session) login(ctx context.Context, nodes []*node) (found Problems, err error) {
+// login connects to the nodes, and returns a problem for each that refuses the login. If there is none, it waits until
+// the nodes have finished any step that an interrupted command has left running. It ends the operation if a node has
+// another version.
+func (s *session) login(ctx context.Context, nodes []*node) (Problems, error) {
+	found, err := s.connectAll(ctx, nodes)
+	if err != nil || len(found) > 0 {
+		return found, err
+	}
+	return nil, s.refuse(settle(ctx, nodes))
+}
+
+// connectAll connects to the nodes one after the other, because ssh and sudo may prompt the user. It returns a problem
+// for each node that refuses the login. The first step must be that of settle.
+func (s *session) connectAll(ctx context.Context, nodes []*node) (found Problems, err error) {
 	for _, n := range nodes {
 		err := s.connect(ctx, n)
 		if refused, is := errors.AsType[*ssh.LoginError](err); is {
@@ -111,10 +121,7 @@ func (s *session) login(ctx context.Context, nodes []*node) (found Problems, err
 			return nil, err
 		}
 	}
-	if len(found) > 0 {
-		return found, nil
-	}
-	return nil, s.refuse(settle(ctx, nodes))
+	return found, nil
 }
 
 // settle takes the first step on each node, and returns a problem for each that has another version.
