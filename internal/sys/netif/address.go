@@ -20,28 +20,15 @@ import (
 
 // ByIndex returns the addresses by the index of their interface, in the kernel's order. See rtnetlink(7).
 func ByIndex() (map[int][]netip.Prefix, error) {
+	all := make(map[int][]netip.Prefix)
 	// In a list of all families, the kernel can lose the flag that dump looks for.
-	var messages []syscall.NetlinkMessage
 	for _, family := range []int{syscall.AF_INET, syscall.AF_INET6} {
-		part, err := dump(family)
+		entries, err := complete(func() (listing, error) { return dump(family) })
 		if err != nil {
 			return nil, fmt.Errorf("list the IP addresses: %w", err)
 		}
-		messages = append(messages, part...)
-	}
-	all := make(map[int][]netip.Prefix)
-	for _, m := range messages {
-		if m.Header.Type != syscall.RTM_NEWADDR || len(m.Data) < syscall.SizeofIfAddrmsg {
-			continue
-		}
-		attributes, err := syscall.ParseNetlinkRouteAttr(&m)
-		if err != nil {
-			return nil, fmt.Errorf("parse an IP address: %w", err)
-		}
-		if a := localAddress(attributes); a.IsValid() {
-			const lengthAt, indexAt = 1, 4 // in struct ifaddrmsg
-			index := int(binary.NativeEndian.Uint32(m.Data[indexAt:]))
-			all[index] = append(all[index], netip.PrefixFrom(a, int(m.Data[lengthAt])))
+		for _, e := range entries {
+			all[e.index] = append(all[e.index], e.prefix)
 		}
 	}
 	return all, nil
@@ -71,29 +58,72 @@ func Interface(a netip.Addr) string {
 	return ""
 }
 
-// maxDumps limits the attempts to read a list that keeps changing.
-const maxDumps = 1000
+// entry is an address of the interface with an index.
+type entry struct {
+	index  int
+	prefix netip.Prefix
+}
 
-// dump lists the addresses of one family. The kernel sends a long list in parts, and skips an address if another one is
-// removed between two parts. It then sets a flag, which package net ignores.
-func dump(family int) ([]syscall.NetlinkMessage, error) {
-	interrupted := func(m syscall.NetlinkMessage) bool { return m.Header.Flags&unix.NLM_F_DUMP_INTR != 0 }
-	// A kernel without IPv6 answers a request for it with the addresses of IPv4.
-	otherFamily := func(m syscall.NetlinkMessage) bool { return len(m.Data) == 0 || int(m.Data[0]) != family }
+// listing is one answer of the kernel.
+type listing struct {
+	entries     []entry
+	inParts     bool // it is so long that the kernel may have sent it in parts
+	interrupted bool // the kernel has flagged a change between two parts
+}
+
+const (
+	// maxDumps limits the attempts to read a list that keeps changing.
+	maxDumps = 1000
+	// onePart is a size in bytes that always fits into the first part. See NLMSG_GOODSIZE in linux/netlink.h.
+	onePart = 3000
+)
+
+// complete reads until a listing is known to lack no address. The kernel skips one if another is removed between two
+// parts. It then sets a flag, but it counts the removal only a moment after it has made it, so a listing can end
+// without the flag. Such a listing still has the removed address, and so differs from the next one.
+func complete(read func() (listing, error)) ([]entry, error) {
+	var previous []entry
 	for range maxDumps {
-		data, err := syscall.NetlinkRIB(syscall.RTM_GETADDR, family)
+		l, err := read()
 		if err != nil {
 			return nil, err
 		}
-		messages, err := syscall.ParseNetlinkMessage(data)
-		if err != nil {
-			return nil, err
+		if !l.interrupted && (!l.inParts || slices.Equal(l.entries, previous)) {
+			return l.entries, nil
 		}
-		if !slices.ContainsFunc(messages, interrupted) {
-			return slices.DeleteFunc(messages, otherFamily), nil
-		}
+		previous = l.entries
 	}
 	return nil, errors.New("they keep changing")
+}
+
+// dump lists the addresses of one family.
+func dump(family int) (listing, error) {
+	data, err := syscall.NetlinkRIB(syscall.RTM_GETADDR, family)
+	if err != nil {
+		return listing{}, err
+	}
+	messages, err := syscall.ParseNetlinkMessage(data)
+	if err != nil {
+		return listing{}, err
+	}
+	l := listing{inParts: len(data) > onePart}
+	for _, m := range messages {
+		l.interrupted = l.interrupted || m.Header.Flags&unix.NLM_F_DUMP_INTR != 0
+		// A kernel without IPv6 answers a request for it with the addresses of IPv4.
+		if m.Header.Type != syscall.RTM_NEWADDR || len(m.Data) < syscall.SizeofIfAddrmsg || int(m.Data[0]) != family {
+			continue
+		}
+		attributes, err := syscall.ParseNetlinkRouteAttr(&m)
+		if err != nil {
+			return listing{}, fmt.Errorf("parse an address: %w", err)
+		}
+		if a := localAddress(attributes); a.IsValid() {
+			const lengthAt, indexAt = 1, 4 // in struct ifaddrmsg
+			index := int(binary.NativeEndian.Uint32(m.Data[indexAt:]))
+			l.entries = append(l.entries, entry{index, netip.PrefixFrom(a, int(m.Data[lengthAt]))})
+		}
+	}
+	return l, nil
 }
 
 // localAddress prefers IFA_LOCAL, because on a point-to-point link IFA_ADDRESS is the peer.
