@@ -69,5 +69,5 @@ func compareVersions(a, b string) int {
 	if isBuildA && isBuildB {
 		return strings.Compare(buildA, buildB) // both begin with the time of their commit
 	}
-	return cmp.Compare(len(buildB), len(buildA))
+	return cmp.Compare(len(buildB), len(buildA)) // a release has no build suffix, and sorts last
 }

@@ -13,8 +13,8 @@
 // [Converge] (converge.go, desired.go) combines Init and AddNode for a tool such as Ansible. That tool
 // carries the answers between the nodes, in place of ssh (relay.go).
 //
-// All of these need the same version on all nodes, and reach them and report to the user in one way.
-// [Session] (shared.go) lends that to package clinitadd.
+// These operations need the same version on all nodes. They share the code that reaches the nodes and reports to the
+// user. [Session] (shared.go) exports that code for package clinitadd.
 //
 // The package uses these words:
 //   - A member is a node that is in the cluster already.
@@ -99,9 +99,8 @@ func (s *session) withShell(do func() error) error {
 	return do()
 }
 
-// login connects to the nodes, and returns a problem for each that refuses the login. If there is none, it waits until
-// the nodes have finished any step that an interrupted command has left running. It ends the operation if a node has
-// another version.
+// login connects to the nodes and compares their versions. It returns the failed logins as problems. A version
+// mismatch is an error, which ends the operation. login also waits for steps that an interrupted command left running.
 func (s *session) login(ctx context.Context, nodes []*node) (Problems, error) {
 	found, err := s.connectAll(ctx, nodes)
 	if err != nil || len(found) > 0 {
@@ -111,7 +110,7 @@ func (s *session) login(ctx context.Context, nodes []*node) (Problems, error) {
 }
 
 // connectAll connects to the nodes one after the other, because ssh and sudo may prompt the user. It returns a problem
-// for each node that refuses the login. The first step must be that of settle.
+// for each node that refuses the login. Call settle before any other step.
 func (s *session) connectAll(ctx context.Context, nodes []*node) (found Problems, err error) {
 	for _, n := range nodes {
 		err := s.connect(ctx, n)
