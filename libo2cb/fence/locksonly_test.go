@@ -37,6 +37,18 @@ func TestLocksOnlyResumed(t *testing.T) {
 		{"nothing", func(*world, *boot) {}, 400 * time.Millisecond},
 		{"the survivor's disks stall", func(_ *world, s *boot) { s.stall(20 * time.Second) }, 400 * time.Millisecond},
 		{"the connection was lost before", func(w *world, s *boot) { w.do(func() { clear(s.links) }) }, 400 * time.Millisecond},
+		{"the service restarts before the death", func(_ *world, s *boot) {
+			time.Sleep(35 * time.Second)
+			s.startService()
+		}, 400 * time.Millisecond},
+		{"the service is down at the death", func(_ *world, s *boot) {
+			time.Sleep(deadTime - 10*time.Second)
+			s.startService()
+			time.Sleep(3 * time.Second)
+			s.stopService()
+			time.Sleep(20 * time.Second)
+			s.startService()
+		}, 400 * time.Millisecond},
 		{"the service restarts after the death", func(_ *world, s *boot) {
 			time.Sleep(deadTime + 10*time.Second)
 			s.startService()
@@ -160,6 +172,33 @@ func TestSplitMirror(t *testing.T) {
 		w.do(func() { w.split = false })
 		time.Sleep(deadTime)
 		w.expect(get(w, a.runs), "node0 is off")
+		b.awaitReset(0, logtext.FenceNotice.With("node0"))
+	})
+}
+
+// The lone node is the first to declare a death. Its notice must not reset the higher node on the other half.
+func TestSplitMirrorOfThree(t *testing.T) {
+	simulate(t, 2, func(w *world, variant int) {
+		w.build(3, false, "vda")
+		w.start(only())
+		for _, n := range w.nodes {
+			n.boot.startRegions("vda")
+		}
+		time.Sleep(10 * time.Second)
+		a, b, c := w.nodes[0].boot, w.nodes[1].boot, w.nodes[2].boot
+		mirror := w.volumes["vda"]
+		w.do(func() {
+			mirror.atSplit = maps.Clone(mirror.blocks)
+			mirror.loner = b.number
+		})
+		a.stall(10 * time.Second)
+		if variant == 1 { // no service on the winning half has seen the lone node's heartbeat run
+			time.Sleep(deadTime - 5*time.Second)
+			a.startService()
+			c.startService()
+		}
+		time.Sleep(2 * deadTime)
+		w.expect(get(w, func() bool { return a.runs() && c.runs() }), "a node of the winning half is off")
 		b.awaitReset(0, logtext.FenceNotice.With("node0"))
 	})
 }

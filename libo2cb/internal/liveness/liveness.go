@@ -119,8 +119,8 @@ func (r *Region) BeatsSince(t time.Time) int {
 }
 
 // WallTime returns the time of a heartbeat by the writer's wall clock. That clock can be wrong and can step, so no
-// rule that protects data may depend on it. The exception is usedLast in package overlap, which compares the last
-// heartbeats of one silent node on two disks.
+// rule that protects data may depend on it. There are two exceptions, which compare two heartbeats of one node: usedLast
+// in package overlap, and the checkpoints of package keys.
 func WallTime(s volume.Slot) time.Time {
 	const last = 1 << 37 // JSON cannot express a year after 9999
 	return time.Unix(int64(min(s.Sequence, last)), 0)

@@ -40,8 +40,10 @@ func TestRemoval(t *testing.T) {
 	s.prepare(s.both...)
 	s.each(s.both, "o2cb_ctl configure --no-start --enabled=true --storage-fencing --cluster "+rig.Name)
 
-	s.step("before the first mount, only the setting is known")
-	s.expect(s.b, 0, remove, lockoutWarning, everyNode, "--clear DEVICE")
+	s.step("the setting alone reserves no disk")
+	if said := s.run(s.b, remove); strings.Contains(said, lockoutWarning) {
+		t.Errorf("the removal warns before the first mount:\n%s", said)
+	}
 	s.run(s.b, install)
 
 	s.step("a reserved disk")

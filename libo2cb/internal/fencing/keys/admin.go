@@ -179,11 +179,16 @@ func checkClear(ctx context.Context, v *diskView) error {
 	if len(v.foreign) > 0 || v.reservedByOthers() {
 		return fmt.Errorf("%s has keys of another program or cluster; --force removes them too", v.disk.Name)
 	}
-	// A machine outside the cluster must not end the protection of a disk that the cluster uses.
-	if v.cluster == nil {
+	// A machine outside the cluster must not end the protection of a disk that the cluster uses. Neither must a node that
+	// requires storage fencing, because that node clears only disks that are no longer needed.
+	if v.cluster == nil || readMode(v.Machine) == required {
 		users, err := usersOn(ctx, v.Machine, v.disk, reviveTime)
 		if err != nil {
 			return err
+		}
+		if len(users) > 0 && v.cluster != nil {
+			return fmt.Errorf("node %s uses a volume on %s; unmount it there, or add --force if that node is off",
+				strings.Join(host.Names(v.cluster, users), ", "), v.disk.Name)
 		}
 		if len(users) > 0 {
 			return fmt.Errorf("node %s uses a volume on %s; type the command on a node of that cluster, or add --force",

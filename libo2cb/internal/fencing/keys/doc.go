@@ -15,6 +15,7 @@
 // a volume that is about to be mounted.
 //
 // It is on by default, but then never locks out a node of the cluster. mode.go has the three values of the setting.
+// A reservation lasts only while the disk is in use: see release.go.
 //
 // # Terms
 //

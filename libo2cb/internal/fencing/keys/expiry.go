@@ -32,10 +32,18 @@ const (
 
 // expiredKeys records a reading of the disk's keys, and returns those to remove now.
 func (t *silenceTracker) expiredKeys(keys []key, mode watchMode) (expired []key) {
+	own := keyOf(t.keys, t.Online().Local().Number)
+	listReplaced := own != 0 && !slices.Contains(keys, own)
 	for _, k := range keys {
-		if _, known := t.absentAt[k]; !known {
-			t.absentAt[k] = t.readAt
-			t.presentAt[k] = t.Now()
+		if _, known := t.absentAt[k]; known {
+			continue
+		}
+		t.absentAt[k] = t.readAt
+		t.presentAt[k] = t.Now()
+		// A key from an older list can be of any age. If it counted as new, a silent node would keep it.
+		if listReplaced {
+			t.absentAt[k] = time.Time{}
+			t.mayBeOld[k] = true
 		}
 	}
 	t.keys = keys
@@ -86,6 +94,10 @@ func (t *silenceTracker) isExpired(v *watch.View, k key, links map[int]time.Dura
 	}
 
 	if !recoverable {
+		return false
+	}
+	// Such a key can also be from the node's next boot, which then needs a moment for its first heartbeat.
+	if t.mayBeOld[k] && s.beatsSince(t.presentAt[k]) < minBeats {
 		return false
 	}
 	// A fence note makes the kernel recover the node without the dead time.

@@ -41,6 +41,11 @@ func checkRisk(m host.Machine, disk host.Disk, c *cluster.Cluster) error {
 	if err := disk.Risk(); err != nil {
 		return err
 	}
+	return checkUnusedVolumes(m, disk, c)
+}
+
+// checkUnusedVolumes fails if a disk has several volumes, and one of them may belong to another cluster.
+func checkUnusedVolumes(m host.Machine, disk host.Disk, c *cluster.Cluster) error {
 	contents := disk.Contents()
 	if len(contents) < 2 {
 		return nil

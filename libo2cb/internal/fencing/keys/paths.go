@@ -48,13 +48,17 @@ func (g *guard) maintain(f facts, old record) error {
 	r := old
 	r.Disk = g.disk.Name
 	r.Reserved = f.wasReserved || f.protected()
+	r.Protected = f.protected()
 
 	var err error
 	if len(missingPaths(g.disk, r)) > 0 {
 		err = g.addPaths(&r)
 	}
-	changed := r.Disk != old.Disk || r.Reserved != old.Reserved || !slices.Equal(r.Paths, old.Paths)
+	changed := r.Disk != old.Disk || r.Reserved != old.Reserved || r.Protected != old.Protected || !slices.Equal(r.Paths, old.Paths)
 	if changed {
+		if contents := g.disk.Contents(); len(contents) > 0 {
+			r.Device = contents[0]
+		}
 		err = errors.Join(err, g.save(r))
 	}
 	return err

@@ -30,6 +30,9 @@ type record struct {
 	Key      key      `json:"key"`      // this node's key, or 0
 	Paths    []string `json:"paths"`    // the paths on which the key is registered
 	Reserved bool     `json:"reserved"` // the disk has been reserved while this node had a key
+
+	Device    string `json:"device,omitempty"`    // the kernel's name of a device on the disk
+	Protected bool   `json:"protected,omitempty"` // the last reading has found the disk protected, and this key on it
 }
 
 // recordFile is the path of a disk's record.
@@ -60,35 +63,55 @@ func RegisteredBelow(m host.Machine, device string) (own []uint64) {
 	return own
 }
 
-// Reserved returns the names of the disks that this node has recorded as reserved.
+// Reserved returns the names of the disks that were reserved when this node last saw them, unless it has ended their use.
 func Reserved(m host.Machine) (names []string) {
+	for _, r := range reservedRecords(m) {
+		names = append(names, r.Disk)
+	}
+	slices.Sort(names)
+	return names
+}
+
+// reservedRecords returns the records in which Reserved is set.
+func reservedRecords(m host.Machine) map[recordFile]record {
+	found := map[recordFile]record{}
 	for _, file := range recordFiles(m) {
 		if r, err := recordFile(file).load(); err == nil && r.Reserved {
-			names = append(names, r.Disk)
+			found[recordFile(file)] = r
 		}
 	}
-	return names
+	return found
 }
 
 // LockedOut returns the name of a disk below a device if all of them have lost this node's key, and refuse its writes.
 // In doubt it returns "", because the caller concludes from a name that this node has done no damage.
 func LockedOut(m host.Machine, device string) (name string) {
 	for _, disk := range disksBelow(m, device) {
-		r, _ := recordOf(m, disk).load()
-		if r.Key == 0 {
-			return ""
-		}
-		state, err := disk.Read()
-		if err != nil {
-			return ""
-		}
-		canWrite := !state.Reserved || slices.Contains(state.Keys, uint64(r.Key))
-		if canWrite {
+		if mayWrite, err := acceptsWrites(m, disk); mayWrite || err != nil {
 			return ""
 		}
 		name = disk.Name
 	}
 	return name
+}
+
+// acceptsWrites reports whether a disk may accept the writes of this node. It does unless this node has lost its key there.
+func acceptsWrites(m host.Machine, disk host.Disk) (bool, error) {
+	r, _ := recordOf(m, disk).load()
+	if r.Key == 0 {
+		return true, nil
+	}
+	state, err := disk.Read()
+	if err != nil {
+		return false, err
+	}
+	if !state.Reserved || slices.Contains(state.Keys, uint64(r.Key)) {
+		return true, nil
+	}
+	// The disk may have loaded an older key of this node.
+	keys, _ := splitKeys(state.Keys, r.Key.cluster())
+	older := keyOf(keys, r.Key.node())
+	return older != 0 && disk.Holds(uint64(older)), nil
 }
 
 // lock waits for the lock of the record. It serializes the service, mounts and commands on one disk.

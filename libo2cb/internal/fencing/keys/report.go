@@ -31,6 +31,7 @@ type Report struct {
 //	Waiting   -> Protected  all nodes have keys, or the administrator reserves the disk
 //	Protected -> Lost       the disk forgets its reservation, and the setting is true
 //	Protected -> Waiting    the same with an empty setting
+//	Protected -> Waiting    the last user has released the disk; the keys stay, so the next mount reserves it
 //	Lost      -> Protected  all nodes that use the disk have registered again
 //	Protected -> Off        storage fencing is switched off, and the administrator clears the disk
 const (

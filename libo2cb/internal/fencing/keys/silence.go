@@ -44,6 +44,7 @@ type silenceTracker struct {
 	readAt    time.Time         // the time of the last reading
 	absentAt  map[key]time.Time // the reading before each key first appeared; zero for the keys of the first reading
 	presentAt map[key]time.Time // the reading in which each key first appeared
+	mayBeOld  map[key]bool      // the key has appeared when the disk replaced its whole list; its absentAt is zero
 
 	// lastWrite has the last heartbeat that was seen in each block on the disk. The Watcher forgets it at a mount or
 	// an unmount. Without this copy, a node could then lose its key before its dead time is over.
@@ -67,6 +68,7 @@ func newSilenceTracker(w *watch.Watcher, disk host.Disk) *silenceTracker {
 		volumes:      disk.Contents(),
 		absentAt:     map[key]time.Time{},
 		presentAt:    map[key]time.Time{},
+		mayBeOld:     map[key]bool{},
 		lastWrite:    map[blockID]time.Time{},
 		wasConnected: map[int]bool{},
 	}

@@ -22,6 +22,11 @@ import (
 //   - The node's connection closes while its silence is near the threshold. The kernel closes it at the death, and not
 //     at the idle timeout.
 //   - The silence is so long that the kernel's count must have reached the threshold. This also works without a connection.
+//
+// A service that starts during the silence does not know its length. For that service, any silence may be near the threshold.
+
+// stillBeats is how many heartbeats of this node pass until a working node has certainly written one.
+const stillBeats = 3
 
 // silentNode is a node whose heartbeats have stood still at some time.
 type silentNode struct {
@@ -39,6 +44,7 @@ type silence struct {
 	seen   bool // a heartbeat was seen to run
 	// unproven has the heartbeats that were never seen to run, and have not been watched for long enough.
 	unproven map[cluster.Region]liveness.Block
+	watched  int  // the highest count of the heartbeats that were never seen to run
 	unread   bool // a region has not been read yet, and the node may be alive there
 }
 
@@ -54,6 +60,9 @@ func measureSilence(v *watch.View, node int) silence {
 		}
 		s.generations[id] = b.Generation
 		missed := r.BeatsSince(watch.Latest(b.Changed, b.Damaged))
+		if !b.Seen {
+			s.watched = max(s.watched, missed)
+		}
 		switch {
 		case b.Seen && (!s.seen || missed < s.missed):
 			s.seen = true
@@ -73,6 +82,8 @@ type deathWatch struct {
 	// dead has the nodes that were declared dead. An entry stays if its heartbeats run again, because the node has
 	// already lost its locks.
 	dead map[int]silentNode
+	// history is what earlier runs of the service have found out.
+	history history
 }
 
 func newDeathWatch(w *watch.Watcher) *deathWatch {
@@ -81,6 +92,7 @@ func newDeathWatch(w *watch.Watcher) *deathWatch {
 
 // findDeaths adds the nodes that were declared dead since the last call.
 func (d *deathWatch) findDeaths(c *cluster.Cluster) {
+	d.restore()
 	for _, n := range c.Nodes {
 		if _, isDead := d.dead[n.Number]; !n.Local && !isDead {
 			d.examine(c, n.Number)
@@ -106,9 +118,13 @@ func (d *deathWatch) examine(c *cluster.Cluster, node int) {
 		delete(d.dying, node)
 		wasDying = false
 	}
-	if isNear || wasDying {
+	isUnseen := !s.seen && len(s.generations) > 0
+	if isNear || isUnseen || wasDying {
 		links, err := d.Links(c)
-		_, connected := links[node]
+		idle, connected := links[node]
+		if isUnseen {
+			isNear = s.watched >= stillBeats || !watch.LinkIsActive(c, idle)
+		}
 		if connected && isNear {
 			d.dying[node] = now
 		}
@@ -136,7 +152,8 @@ func (d *deathWatch) haveExpired(c *cluster.Cluster, blocks map[cluster.Region]l
 }
 
 // update forgets the nodes that are back, and sets v.Dead. It returns the generations of each dead node that a notice may name.
-func (d *deathWatch) update(v *watch.View) map[int][]uint64 {
+// protected says that storage fencing protects all disks.
+func (d *deathWatch) update(v *watch.View, protected bool) map[int][]uint64 {
 	v.Dead = map[int]bool{}
 	notices := map[int][]uint64{}
 	for node, dead := range d.dead {
@@ -152,9 +169,15 @@ func (d *deathWatch) update(v *watch.View) map[int][]uint64 {
 		for id, generation := range dead.generations {
 			// A snapshot has a frozen copy of a healthy heartbeat, with the same generation. So a heartbeat that was never
 			// seen to run gets its notice only when it runs again.
-			if blocks[id].Seen {
-				notices[node] = append(notices[node], generation)
+			if !blocks[id].Seen && !d.history.ran[heartbeatID(v, id, generation)] {
+				continue
 			}
+			// A receiver whose protected disks do not answer concludes that it has done no damage. So its notice has to follow
+			// the removal of its key, unless it shows that it can still write.
+			if protected && !blocks[id].Changed.After(dead.at) {
+				continue
+			}
+			notices[node] = append(notices[node], generation)
 		}
 	}
 	return notices
@@ -171,21 +194,45 @@ func (n silentNode) isBack(blocks map[cluster.Region]liveness.Block) bool {
 }
 
 // winsSplit reports whether this node ignores a notice that names one of its generations. If mirrored storage splits,
-// each side writes its heartbeats, and declares the other side dead. The lower number then continues, as after a split of
-// the network. Without this, the nodes would reset each other.
+// each side writes its heartbeats, and declares the other side dead. The side with the lowest number then continues. Without
+// this, the nodes would reset each other.
 func (s *Service) winsSplit(sender int) bool {
 	now := s.Now()
 	return watch.Ask(s.Watcher, func(v *watch.View) bool {
-		if sender < v.Me {
-			return false
-		}
 		// A node whose disk hangs has an old view, in which the sender may be dead although it has booted since.
 		for _, r := range v.Running {
 			if now.Sub(r.OwnBeat()) > liveness.QuietTime {
 				return false
 			}
 		}
-		// The other side can reach the threshold some heartbeats before this one. A node that was paused has counted none.
-		return v.Dead[sender] || measureSilence(v, sender).missed >= v.Threshold()/2
+		return sender > lowestOnThisSide(v) && mayBeOnOtherSide(v, sender)
 	})
+}
+
+// mayBeOnOtherSide reports whether a node's heartbeats do not arrive here.
+func mayBeOnOtherSide(v *watch.View, node int) bool {
+	s := measureSilence(v, node)
+	switch {
+	case v.Dead[node]:
+		return true
+	case s.seen:
+		// The other side can reach the threshold some heartbeats before this one. A node that was paused has counted none.
+		return s.missed >= v.Threshold()/2
+	}
+	// The service has just started. If the node's next heartbeat arrives, its next notice counts.
+	return len(s.generations) > 0
+}
+
+// lowestOnThisSide returns the lowest number of the nodes whose heartbeats arrive here.
+func lowestOnThisSide(v *watch.View) int {
+	lowest := v.Me
+	for _, n := range v.Cluster.Nodes {
+		s := measureSilence(v, n.Number)
+		arrives := s.seen && !mayBeOnOtherSide(v, n.Number)
+		mayArriveSoon := !s.seen && len(s.generations) > 0 && s.watched < stillBeats
+		if arrives || mayArriveSoon {
+			lowest = min(lowest, n.Number)
+		}
+	}
+	return lowest
 }

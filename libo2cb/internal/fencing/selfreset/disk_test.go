@@ -90,8 +90,13 @@ func TestEvidenceOnProtectedDisks(t *testing.T) {
 		sendNotices(n.service.Machine, n.service.Online(), cluster.Node{}, []uint64{7})
 		n.service.receiveNotices(t.Context())
 	}
+	fencedNotice := func(t *testing.T, n *nodeWithDisk) {
+		n.disk.fence()
+		notice(t, n)
+	}
 	revoked := func(t *testing.T, n *nodeWithDisk) {
 		removed := keys.RegisteredBelow(n.service.Machine, "sda")
+		n.disk.fence()
 		NotifyRevoked(t.Context(), n.service.Machine, n.service.Online(), heartbeat(me, 7, 100), removed)
 		n.service.receiveNotices(t.Context())
 	}
@@ -105,7 +110,8 @@ func TestEvidenceOnProtectedDisks(t *testing.T) {
 		mounts []host.Mount
 		want   logtext.Sentence
 	}{
-		"a notice":                        {notice, nil, logtext.KeyRemoved},
+		"a notice":                        {fencedNotice, nil, logtext.KeyRemoved},
+		"a notice, and it has its key":    {notice, nil, logtext.FenceNotice},
 		"a notice, an unprotected disk":   {notice, unprotected, logtext.FenceNotice},
 		"a notice of a removed key":       {revoked, nil, logtext.KeyRemoved},
 		"a lost key":                      {lostKey, nil, logtext.KeyRemoved},

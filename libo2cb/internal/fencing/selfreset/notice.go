@@ -11,6 +11,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/internal/message/logtext"
 	"github.com/o2cb-go/o2cb/internal/sys/lsm"
+	"github.com/o2cb-go/o2cb/internal/sys/patience"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/keys"
@@ -143,8 +144,16 @@ func (s *Service) ownValues() (values []uint64) {
 func (s *Service) noticeEvidence(sender int) string {
 	// If all disks are protected, this node has done no damage. After KeyRemoved, "o2cb_ctl why" advises no repair.
 	// The disks can change between the two calls, so the list may be empty.
-	if disks := s.keys.Reports(); len(disks) > 0 && s.keys.AllProtected(true) {
+	if disks := s.keys.Reports(); len(disks) > 0 && s.keys.AllProtected(true) && !s.stillWrites() {
 		return logtext.KeyRemoved.With(disks[0].Name)
 	}
 	return logtext.FenceNotice.With(host.Name(s.Online(), sender))
+}
+
+// stillWrites reports whether the disks accept this node's writes although they are protected. The fence has then come too
+// late, or a disk has loaded an older list of keys. The time limit keeps a hanging disk from delaying the reset.
+func (s *Service) stillWrites() bool {
+	accepts := func() (bool, error) { return s.keys.AcceptsWrites(), nil }
+	writes, _ := patience.Do(context.Background(), keyLimit, context.DeadlineExceeded, accepts)
+	return writes
 }

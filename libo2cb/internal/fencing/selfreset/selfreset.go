@@ -70,6 +70,7 @@ type Service struct {
 func New(ctx context.Context, w *watch.Watcher, log host.Log, disks *keys.Service) *Service {
 	s := &Service{Watcher: w, log: log, keys: disks, mounts: host.Workers[host.Mount]{}}
 	disks.OnLostKey = s.lostKey
+	disks.OnOldList = func(disk string) { s.declaredDead(logtext.KeysReplaced.With(disk)) }
 	go s.watchKernelLog(ctx)
 	go s.receiveNotices(ctx)
 	go s.watchBlocks(ctx)

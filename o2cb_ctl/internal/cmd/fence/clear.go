@@ -25,7 +25,8 @@ const returnTime = 7 * time.Second
 // a node that still has storage fencing on registers its key again.
 func (c *command) clearDisk(ctx context.Context) error {
 	if !c.force && wouldReserveAgain(fence.Status("/"), c.clear) {
-		return errors.New("storage fencing is on, so the nodes would reserve the disk again; first type on every node: o2cb_ctl configure --storage-fencing=false")
+		return errors.New("storage fencing is on and this node uses the disk, so it would reserve the disk again; " +
+			"unmount its volumes on all nodes, or first type on every node: o2cb_ctl configure --storage-fencing=false")
 	}
 	// Try twice: a node whose setting has just changed may register once more.
 	var registered []string
@@ -56,16 +57,16 @@ func (c *command) clearDisk(ctx context.Context) error {
 		"or switch it on again on all nodes", c.clear, strings.Join(registered, ", "))
 }
 
-// wouldReserveAgain reports whether this node would register its key again after a device was cleared. With an empty
-// setting, it does that only on a disk that it uses.
+// wouldReserveAgain reports whether this node would register its key again after a device was cleared. It does that only on
+// a disk that it uses.
 func wouldReserveAgain(r fence.Report, device string) bool {
-	if !r.StorageFencingDefault || !r.Running {
-		return r.StorageFencing
+	if !r.StorageFencing && !r.StorageFencingDefault {
+		return false
 	}
 	disks, _ := fence.Inspect(device) // Clear reports the error
 	for _, used := range r.Disks {
 		isSame := func(d fence.Disk) bool { return d.Name == used.Name }
-		takesPart := used.State == fence.Protected || used.State == fence.Waiting
+		takesPart := used.State == fence.Protected || used.State == fence.Waiting || used.State == fence.Lost
 		if takesPart && slices.ContainsFunc(disks, isSame) {
 			return true
 		}
@@ -85,8 +86,9 @@ func (c *command) releaseDisk(ctx context.Context) error {
 	if err != nil || !needed {
 		return err
 	}
-	// Without force, Clear refuses while a fenced node may only be paused.
-	return c.printResult(fence.Clear(ctx, c.release, false), true,
+	// Without force, Clear refuses while a fenced node may only be paused. A disk that is not reserved fences no node.
+	force := !slices.ContainsFunc(disks, func(d fence.Disk) bool { return d.State != fence.Waiting })
+	return c.printResult(fence.Clear(ctx, c.release, force), true,
 		"o2cb: storage fencing has ended on "+c.release+", so that this node can write to it with ocfs2-tools", "")
 }
 
@@ -109,10 +111,10 @@ func onlineNode(ctx context.Context) string {
 func mayRelease(r fence.Report, disks []fence.Disk, own string) (needed bool, err error) {
 	for _, d := range disks {
 		hasKey := slices.Contains(d.Keys, own)
-		// The key of this node counts as its consent. So a waiting disk would be reserved when the last node gets a key.
-		mayLockOut := d.State == fence.Protected || d.State == fence.Waiting && (hasKey || own == "")
 		switch {
-		case !mayLockOut:
+		case d.State == fence.Waiting && (hasKey || own == ""):
+			// The key of this node counts as its consent, so a later mount would reserve the disk.
+		case d.State != fence.Protected:
 			continue
 		case !r.StorageFencingDefault:
 			// The administrator has made a choice, which a package must not undo.
