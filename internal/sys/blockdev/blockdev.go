@@ -126,6 +126,12 @@ func (d Device) MapperName() string { return d.Attribute("dm/name") }
 // IsLogicalVolume reports whether the device belongs to LVM.
 func (d Device) IsLogicalVolume() bool { return strings.HasPrefix(d.Attribute("dm/uuid"), "LVM-") }
 
+// IsOnLVM reports whether the device with a kernel's name is a logical volume, or is built on one.
+func IsOnLVM(root, name string) bool {
+	d := ByName(root, name)
+	return d.IsLogicalVolume() || slices.ContainsFunc(d.Slaves(), func(below Device) bool { return IsOnLVM(root, below.Name()) })
+}
+
 // Multipath reports whether the device is a multipath map, and if so returns its WWID.
 func (d Device) Multipath() (wwid string, ok bool) {
 	return strings.CutPrefix(d.Attribute("dm/uuid"), "mpath-")

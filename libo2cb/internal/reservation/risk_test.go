@@ -11,7 +11,7 @@ import (
 )
 
 func TestRisk(t *testing.T) {
-	const lvm, passed, none = "logical volumes", "passes", "<nil>"
+	const lvm, passed, none = "LVM's metadata", "passes", "<nil>"
 	s := sysfs{t, machine(t)}
 	s.scsi("platform/host2/session1/target2:0:0/2:0:0:0/block/sdj", "naa.9")
 	s.add("nvme1n1", "wwid", "uuid.10", "device/transport", "tcp")
@@ -27,9 +27,9 @@ func TestRisk(t *testing.T) {
 		{"sdj", none, none},
 		{"nvme1n1", none, none},
 		{"nvme2n1", none, none},
-		{"dm-3", lvm, lvm},
-		{"dm-0", lvm, lvm},
-		{"dm-7", lvm, lvm},
+		{"dm-3", lvm, passed},
+		{"dm-0", lvm, passed},
+		{"dm-7", lvm, passed},
 	}
 	expect := func(device, want string) {
 		disks, err := Below(s.root, device)

@@ -28,8 +28,13 @@ func checkSuitable(m host.Machine, disk host.Disk, clusterName, skip string) err
 	if err := disk.Check(); err != nil {
 		return err
 	}
+	return checkContents(m, disk, clusterName, skip)
+}
+
+// checkContents is the part of [checkSuitable] that examines the devices on the disk.
+func checkContents(m host.Machine, disk host.Disk, clusterName string, skip ...string) error {
 	for _, name := range disk.Contents() {
-		if name == skip {
+		if slices.Contains(skip, name) {
 			continue
 		}
 		v, err := m.Volume(name)
