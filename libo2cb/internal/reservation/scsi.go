@@ -54,13 +54,17 @@ const (
 	sgTimeout = 30000
 )
 
-// reserveIn sends PERSISTENT RESERVE IN with a service action, and returns an answer of at most room bytes. It
-// repeats the command after a unit attention (see attempts).
+// reserveIn sends PERSISTENT RESERVE IN with a service action, and returns an answer of at most room bytes.
 func reserveIn(fd int, action byte, room int) ([]byte, error) {
+	// Bytes 7 and 8 of the command are the room for the answer.
+	return askSCSI(fd, []byte{scsiReserveIn, action, 0, 0, 0, 0, 0, byte(room >> 8), byte(room), 0}, room)
+}
+
+// askSCSI sends a command, and returns an answer of at most room bytes. It repeats the command after a unit attention
+// (see attempts).
+func askSCSI(fd int, command []byte, room int) ([]byte, error) {
 	for attempt := 1; ; attempt++ {
 		data, sense := make([]byte, room), make([]byte, 32)
-		// Bytes 7 and 8 of the command are the room for the answer.
-		command := []byte{scsiReserveIn, action, 0, 0, 0, 0, 0, byte(room >> 8), byte(room), 0}
 		r := &sgRequest{interfaceID: 'S', direction: sgFromDevice, timeout: sgTimeout,
 			command: &command[0], commandLength: uint8(len(command)),
 			data: &data[0], dataLength: uint32(room),
