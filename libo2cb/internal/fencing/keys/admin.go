@@ -44,6 +44,11 @@ func Inspect(m host.Machine, name string) ([]Report, error) {
 		if c != nil {
 			report.Missing = host.Names(c, keyless(host.Numbers(c), v.keys))
 		}
+		if err == nil {
+			if risk := disk.Risk(); risk != nil {
+				report.Risk = risk.Error()
+			}
+		}
 		switch {
 		case errors.Is(err, reservation.ErrUnsupported):
 			report.State = Unsupported

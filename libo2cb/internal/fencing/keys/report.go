@@ -19,6 +19,7 @@ type Report struct {
 	Name    string
 	State   string   // one of the constants below
 	Problem string   // can be set in any state
+	Risk    string   // why the default setting would leave the disk out; only Inspect sets it
 	Devices []string // the devices on the disk that this node uses
 	Keys    []string // the nodes that have a key, and the keys of other programs
 	Missing []string // the nodes that have no key
