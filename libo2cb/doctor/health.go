@@ -13,6 +13,7 @@ import (
 	"github.com/o2cb-go/o2cb/internal/sys/shellword"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/fence"
 	"github.com/o2cb-go/o2cb/libo2cb/peers"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 )
@@ -179,7 +180,7 @@ func connections(s libo2cb.Status) []Result {
 				Code:    problemcode.NodeDown,
 				Subject: n.Name,
 				Found:   n.Name + " has no heartbeat: it is down, offline, has nothing mounted, or uses another disk or a copy",
-				Fix:     silentNodeFix(n.Name),
+				Fix:     downNodeFix(f, n.Name),
 			})
 		case slices.Contains(f.Unrecovered, n.Number):
 			results = append(results, Result{
@@ -251,6 +252,17 @@ func connections(s libo2cb.Status) []Result {
 
 func silentNodeFix(node string) string {
 	return "start " + node + " if it is off; if it is running, type there: o2cb_ctl doctor"
+}
+
+// downNodeFix is silentNodeFix for a node without a heartbeat. It may have been reinstalled with only ocfs2-tools, whose
+// error does not name the reservation.
+func downNodeFix(f fence.Report, node string) string {
+	for _, d := range f.Disks {
+		if d.State == fence.Protected {
+			return d.Name + " is reserved, so " + node + " needs the package o2cb to write to it; " + silentNodeFix(node)
+		}
+	}
+	return silentNodeFix(node)
 }
 
 // peerResults reports which nodes run the same configuration as this one, and which differ.

@@ -78,6 +78,21 @@ func TestProblems(t *testing.T) {
 	}
 }
 
+// A node that was reinstalled without this package cannot start its heartbeat on a reserved disk.
+func TestNodeDownBesideReservation(t *testing.T) {
+	for state, want := range map[fence.State]bool{fence.Protected: true, fence.Waiting: false} {
+		s := libo2cb.Status{Online: true, Cluster: &libo2cb.ClusterStatus{
+			Nodes:   []libo2cb.NodeStatus{{Name: "alpha", Number: 1, Local: true}, {Name: "beta", Number: 2, Live: new(false)}},
+			Regions: []libo2cb.RegionStatus{{Name: "R1", Device: "sdb1", Beating: []int{1}}},
+		}}
+		s.Fencing = fence.Report{Running: true, Disks: []fence.Disk{{Name: "sdb", State: state}}}
+		problems := doctor.Problems(s)
+		if len(problems) != 1 || strings.Contains(problems[0].Fix, "beta needs the package o2cb") != want {
+			t.Errorf("%s: %v", state, problems)
+		}
+	}
+}
+
 // TestProblemsOfOtherNodes covers the causes that replace "has no heartbeat", and the saved comparison.
 func TestProblemsOfOtherNodes(t *testing.T) {
 	for want, change := range map[string]func(*libo2cb.Status){

@@ -18,6 +18,7 @@ import (
 	"github.com/o2cb-go/o2cb/internal/sys/sysctl"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/doctor"
+	"github.com/o2cb-go/o2cb/libo2cb/fence"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
 	"github.com/o2cb-go/o2cb/libo2cb/stack"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/apparmor"
@@ -49,8 +50,20 @@ func newAfterInstall(env *front.Env) *cobra.Command {
 			if !isRunningSystem() {
 				return hideErr
 			}
+			announceReservation(env)
 			return errors.Join(hideErr, loadIfOnline(cmd.Context(), env), addBarriers(cmd.Context(), env))
 		},
+	}
+}
+
+// announceReservation tells the administrator of a node what the default setting is about to do to its disks.
+func announceReservation(env *front.Env) {
+	if info, err := os.Stat(env.Path(libo2cb.DefaultConfig)); err != nil || info.Size() == 0 {
+		return // this machine is not a node
+	}
+	if fence.Status(env.Root).StorageFencingDefault {
+		cli.Printf(env.Std.Out, "o2cb: storage fencing reserves each suitable disk when all nodes have this package. "+
+			"A machine without the package then cannot write to it; see: o2cb_ctl fence\n")
 	}
 }
 
