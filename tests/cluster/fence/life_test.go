@@ -135,9 +135,8 @@ func (s *site) freezeOnlyUser() {
 
 func (s *site) repairWithoutCluster() {
 	s.step("fsck on a machine without a cluster")
-	const write = "dd if=" + plainDisk + " of=" + plainDisk + " count=1 oflag=direct conv=notrunc"
 	s.bootWithDisk(s.b)
-	s.expect(s.b, 1, write, "Invalid exchange")
+	s.expect(s.b, 1, writeInPlace, "Invalid exchange")
 	s.expect(s.b, 0, "o2cb_ctl fence --disk "+plainDisk, "protected")
 	s.expect(s.b, 0, "o2cb_ctl fence --add-key "+plainDisk, "can write")
 	s.expect(s.b, 0, "o2cb_ctl fence --add-key "+plainDisk, "nothing changed")
@@ -146,7 +145,7 @@ func (s *site) repairWithoutCluster() {
 	s.expect(s.a, 0, "o2cb_ctl fence --remove-key "+plainDisk, "nothing changed")
 	s.expect(s.b, 0, "o2cb_ctl fence --remove-key "+plainDisk, "Removed")
 	s.expectKeys(s.a, plainDisk, "reserved [0]")
-	s.expect(s.b, 1, write, "Invalid exchange")
+	s.expect(s.b, 1, writeInPlace, "Invalid exchange")
 }
 
 func (s *site) switchOffAndReserve() {
