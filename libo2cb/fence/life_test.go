@@ -4,12 +4,15 @@ package fence
 
 import (
 	"maps"
+	"os"
 	"slices"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/o2cb-go/o2cb/internal/message/logtext"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/host"
+	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/keys"
 )
 
 // TestRandomLife plays what administrators and storage do over the years, while o2cb-fence restarts at any moment.
@@ -366,5 +369,40 @@ func TestDeathOnProtectedDisk(t *testing.T) {
 		time.Sleep(deadTime + 10*time.Second)
 		resume(0)
 		b.awaitReset(4*time.Second, logtext.FenceNotice.With(a.name))
+	})
+}
+
+// TestMountInContainer: a container with its own /run replaces the key on a disk that the host has used before. That is no
+// older list, although the global heartbeat is still the same.
+func TestMountInContainer(t *testing.T) {
+	simulate(t, 1, func(w *world, _ int) {
+		w.global = true
+		b := w.startWith("", 2, "sda", "sdb")[1]
+		b.unmount("sdb")
+		time.Sleep(2 * deadTime)
+		container := host.Machine{System: b.process(), Root: memoryDir(w.t)}
+		w.expect(os.Mkdir(container.Path("run"), 0o755) == nil, "make /run")
+		b.check(keys.Join(b.ctx, container, "sdb"))
+		w.await(time.Minute, "it has mounted", func() bool { return b.join(w.volumes["sdb"]) })
+		time.Sleep(20 * time.Second)
+		w.expectUnharmed()
+	})
+}
+
+// TestBootWhileServiceIsDown: a crashed node returns with one of its two volumes. What the survivor's service has found out
+// about the last boot must not reset the new one.
+func TestBootWhileServiceIsDown(t *testing.T) {
+	simulate(t, 6, func(w *world, variant int) {
+		b := w.startWith("", 2, "vda", "vdb")
+		b[1].powerCut()
+		time.Sleep([]time.Duration{2 * deadTime, 20 * time.Second}[min(variant, 1)])
+		b[0].stopService()
+		again := w.powerOn(b[1].node)
+		go again.bringUp("vda")
+		generation := get(w, func() uint64 { return w.volumes["vda"].blocks[1].Generation })
+		w.await(time.Minute, "it writes", func() bool { return w.volumes["vda"].blocks[1].Generation != generation })
+		b[0].startService()
+		time.Sleep(2 * deadTime)
+		w.expect(get(w, again.runs), "the new boot is reset")
 	})
 }

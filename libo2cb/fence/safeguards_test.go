@@ -115,7 +115,7 @@ var safeguards = []safeguard{
 	{"a disk is released although another program has a key", "keys/release.go",
 		" || len(v.foreign) > 0", "", "ReleaseKept", "another program has a key"},
 	{"a disk is released although a node uses it", "keys/release.go",
-		"v.isUsed(ctx) || !v.mayOpen()", "!v.mayOpen()", "ReleaseKept", "and the disk is released"},
+		"err != nil || len(users) > 0 {", "err != nil || len(users) < 0 {", "ReleaseKept", "and the disk is released"},
 	{"a disk is released although it holds other data", "keys/release.go",
 		`v.cluster.Name, "") != nil {`, `v.cluster.Name, "") != nil && false {`, "ReleaseKept", "holds other data"},
 	{"a disk is released although the next mount would not reserve it", "keys/release.go",

@@ -38,7 +38,7 @@ const (
 	PartlyFenced    Sentence = "another node has fenced it on %s, but not all its disks are protected"
 	FenceNotice     Sentence = "node %s has reported over the network that it has fenced this node"
 	HeartbeatHung   Sentence = "its heartbeat on %s has hung for the dead time, and node %s has started without it"
-	KeysReplaced    Sentence = "%s has loaded an older list of keys, after a gap in which the other nodes could give this one up"
+	KeysReplaced    Sentence = "%s has loaded an older list of keys, and the other nodes may have declared this node dead before that"
 )
 
 // What o2cb-fence logs about a node. The first value is the node, except in WasFenced.

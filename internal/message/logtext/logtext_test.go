@@ -15,10 +15,10 @@ func TestReleasedSentences(t *testing.T) {
 		"group web is restarted":                Effect.With("web", "is restarted"),
 		"unknown command":                       UnknownVerb,
 
-		"another node has fenced it on sdb, but not all its disks are protected":                            PartlyFenced.With("sdb"),
-		"sdb has loaded an older list of keys, after a gap in which the other nodes could give this one up": KeysReplaced.With("sdb"),
-		"alpha declared it dead after its watchdog had expired":                                             HowFenced()["watchdog"].With("alpha"),
-		"watchdog fencing: for 5 s it has reached neither its disks nor node alpha":                         WatchdogExpired.With(5, "alpha"),
+		"another node has fenced it on sdb, but not all its disks are protected":                                 PartlyFenced.With("sdb"),
+		"sdb has loaded an older list of keys, and the other nodes may have declared this node dead before that": KeysReplaced.With("sdb"),
+		"alpha declared it dead after its watchdog had expired":                                                  HowFenced()["watchdog"].With("alpha"),
+		"watchdog fencing: for 5 s it has reached neither its disks nor node alpha":                              WatchdogExpired.With(5, "alpha"),
 
 		"watchdog fencing is active: this node resets itself if it loses its disks and the network for 5 s":  WatchdogOn.With(5),
 		"watchdog fencing is not active on this node: REASON":                                                WatchdogOff.With("REASON"),

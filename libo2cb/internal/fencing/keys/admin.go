@@ -184,8 +184,10 @@ func checkClear(ctx context.Context, v *diskView) error {
 	if len(v.foreign) > 0 || v.reservedByOthers() {
 		return fmt.Errorf("%s has keys of another program or cluster; --force removes them too", v.disk.Name)
 	}
-	// A machine outside the cluster must not end the protection of a disk that the cluster uses. Neither must a node that
-	// requires storage fencing, because that node clears only disks that are no longer needed.
+	if !v.reserved {
+		return nil
+	}
+	// The protection of a disk in use may be ended only by a node of its cluster, and not with the setting true.
 	if v.cluster == nil || readMode(v.Machine) == required {
 		users, err := usersOn(ctx, v.Machine, v.disk, reviveTime)
 		if err != nil {
@@ -199,9 +201,6 @@ func checkClear(ctx context.Context, v *diskView) error {
 			return fmt.Errorf("node %s uses a volume on %s; type the command on a node of that cluster, or add --force",
 				strings.Join(host.Names(nil, users), ", "), v.disk.Name)
 		}
-	}
-	if !v.reserved {
-		return nil
 	}
 	// A node that has neither stopped its heartbeat nor a key was fenced. If it is only paused, the reservation is all
 	// that keeps it from overwriting data when it resumes.

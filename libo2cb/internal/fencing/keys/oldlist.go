@@ -37,18 +37,41 @@ const (
 	clockMargin = 3 * liveness.Interval
 )
 
-// checkpoint has the heartbeats in which the other nodes count this node's silence on a disk, by the region's name.
-type checkpoint map[string]regionCheckpoint
+// checkpoint is a reading of the regions in which a silence of this node would cost it its key on a disk.
+type checkpoint struct {
+	Regions map[string]regionCheckpoint `json:"regions"` // by the region's name
+	// Mounts is set for a disk without a region. A global heartbeat outlasts the use of such a disk, so the checkpoint
+	// applies only while one of these mounts lasts.
+	Mounts []host.Mount `json:"mounts,omitempty"`
+}
 
 type regionCheckpoint struct {
 	Own       uint64         `json:"own"`       // the generation of this node's heartbeat
 	Sequences map[int]uint64 `json:"sequences"` // by the number of each other node; a sequence is a time in seconds
 }
 
-// newCheckpoint returns the checkpoint of a disk that has some volumes. It is nil if this node's heartbeats do not arrive,
-// because the other nodes have then begun to count already.
-func newCheckpoint(v *watch.View, volumes []string, now time.Time) checkpoint {
-	all := checkpoint{}
+// takeCheckpoint returns the current checkpoint of the disk. It has no regions if it would prove nothing.
+func (d *guardedDisk) takeCheckpoint() checkpoint {
+	s, volumes := d.service, d.tracker.volumes
+	now := s.Now()
+	current := checkpoint{
+		Regions: watch.Ask(s.Watcher, func(v *watch.View) map[string]regionCheckpoint { return regionsOf(v, volumes, now) }),
+	}
+	hasRegion := slices.ContainsFunc(host.Regions(s.Online()), func(r cluster.Region) bool { return slices.Contains(volumes, r.Device) })
+	if hasRegion {
+		return current
+	}
+	current.Mounts = slices.DeleteFunc(slices.Clone(s.Mounts()), func(m host.Mount) bool { return !slices.Contains(volumes, m.Device) })
+	if len(current.Mounts) == 0 {
+		return checkpoint{}
+	}
+	return current
+}
+
+// regionsOf returns the regions of the checkpoint of a disk that has some volumes. It returns none if this node's heartbeats
+// do not arrive, because the other nodes have then begun to count already.
+func regionsOf(v *watch.View, volumes []string, now time.Time) map[string]regionCheckpoint {
+	all := map[string]regionCheckpoint{}
 	arrives := false
 	for id, r := range v.Running {
 		own := r.Blocks[v.Me]
@@ -79,11 +102,12 @@ func (g *guard) checkpointFile() spare.JSON {
 // saveCheckpoint stores a checkpoint. The disk must have had this node's key after the checkpoint was taken.
 func (d *guardedDisk) saveCheckpoint(current checkpoint) {
 	same := func(a, b regionCheckpoint) bool { return a.Own == b.Own && maps.Equal(a.Sequences, b.Sequences) }
-	if current == nil || maps.EqualFunc(current, d.saved, same) {
+	unchanged := maps.EqualFunc(current.Regions, d.saved.Regions, same) && slices.Equal(current.Mounts, d.saved.Mounts)
+	if current.Regions == nil || unchanged {
 		return
 	}
 	file := d.guard.checkpointFile()
-	if d.saved == nil {
+	if d.saved.Regions == nil {
 		_ = file.Reserve(checkpointRoom)
 	}
 	text, _ := json.Marshal(current) // it has only plain types
@@ -93,21 +117,24 @@ func (d *guardedDisk) saveCheckpoint(current checkpoint) {
 	}
 }
 
-// loadCheckpoint returns the disk's last checkpoint, or nil.
+// loadCheckpoint returns the disk's last checkpoint, or an empty one.
 func (g *guard) loadCheckpoint() (last checkpoint) {
 	text, err := os.ReadFile(string(g.checkpointFile()))
 	if err != nil || json.Unmarshal(text, &last) != nil {
-		return nil
+		return checkpoint{}
 	}
 	return last
 }
 
 // compare reads the heartbeats, and reports whether no node can have declared this one dead since the checkpoint.
-// applies is false if there is no checkpoint of a heartbeat that this node still runs.
+// applies is false if the checkpoint is from an earlier use of the disk.
 func (last checkpoint) compare(m host.Machine, c *cluster.Cluster) (stayedAlive, applies bool, err error) {
+	if len(last.Mounts) > 0 && !slices.ContainsFunc(last.Mounts, m.Lasts) {
+		return false, false, nil
+	}
 	var failures []error
 	for _, region := range host.Regions(c) {
-		then, found := last[region.Name]
+		then, found := last.Regions[region.Name]
 		if !found {
 			continue
 		}
@@ -149,7 +176,8 @@ func (then regionCheckpoint) mayHaveExpired(blocks []volume.Slot, c *cluster.Clu
 			}
 			continue
 		}
-		// The time of a node that has started since, or whose clock has stepped back, is far from that of the checkpoint.
+		// This also holds for a node that has started since, or whose clock has stepped back. Its heartbeat then does not
+		// show how much time has passed.
 		before := then.Sequences[b.Number]
 		if b.Valid && (b.Sequence < before || b.Sequence-before > limit) {
 			return true

@@ -4,6 +4,7 @@ package selfreset
 
 import (
 	"maps"
+	"math"
 	"time"
 
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
@@ -44,12 +45,12 @@ type silence struct {
 	seen   bool // a heartbeat was seen to run
 	// unproven has the heartbeats that were never seen to run, and have not been watched for long enough.
 	unproven map[cluster.Region]liveness.Block
-	watched  int  // the highest count of the heartbeats that were never seen to run
+	watched  int  // the lowest count of the heartbeats that were never seen to run
 	unread   bool // a region has not been read yet, and the node may be alive there
 }
 
 func measureSilence(v *watch.View, node int) silence {
-	s := silence{generations: map[cluster.Region]uint64{}, unproven: map[cluster.Region]liveness.Block{}}
+	s := silence{generations: map[cluster.Region]uint64{}, unproven: map[cluster.Region]liveness.Block{}, watched: math.MaxInt}
 	for id, r := range v.Running {
 		if r.Ended.IsZero() && !r.Gone {
 			s.unread = true
@@ -61,7 +62,7 @@ func measureSilence(v *watch.View, node int) silence {
 		s.generations[id] = b.Generation
 		missed := r.BeatsSince(watch.Latest(b.Changed, b.Damaged))
 		if !b.Seen {
-			s.watched = max(s.watched, missed)
+			s.watched = min(s.watched, missed)
 		}
 		switch {
 		case b.Seen && (!s.seen || missed < s.missed):
@@ -103,11 +104,12 @@ func (d *deathWatch) findDeaths(c *cluster.Cluster) {
 // examine looks for both proofs of a node's death.
 func (d *deathWatch) examine(c *cluster.Cluster, node int) {
 	var s silence
-	var isNear, isLong bool
+	var isNear, isLong, ranBefore bool
 	d.Look(func(v *watch.View) {
 		s = measureSilence(v, node)
 		isNear = s.seen && s.missed >= v.Threshold()-1
 		isLong = !s.seen || v.RecoveryHasBegun(s.missed)
+		ranBefore = d.history.allRan(v, s.generations)
 	})
 	now := silentNode{at: d.Now(), generations: s.generations}
 
@@ -123,7 +125,10 @@ func (d *deathWatch) examine(c *cluster.Cluster, node int) {
 		links, err := d.Links(c)
 		idle, connected := links[node]
 		if isUnseen {
-			isNear = s.watched >= stillBeats || !watch.LinkIsActive(c, idle)
+			// An idle connection shows a pause at once. But it can also be left from a crash, and closes when the next boot
+			// starts a heartbeat. So it counts only for known heartbeats.
+			isPaused := ranBefore && !watch.LinkIsActive(c, idle)
+			isNear = isPaused || s.watched >= stillBeats
 		}
 		if connected && isNear {
 			d.dying[node] = now
@@ -172,8 +177,8 @@ func (d *deathWatch) update(v *watch.View, protected bool) map[int][]uint64 {
 			if !blocks[id].Seen && !d.history.ran[heartbeatID(v, id, generation)] {
 				continue
 			}
-			// A receiver whose protected disks do not answer concludes that it has done no damage. So its notice has to follow
-			// the removal of its key, unless it shows that it can still write.
+			// On protected disks, a notice can make the dead node report that its writes were refused. So the notice is sent
+			// only after the key is gone (keys.Fenced), or after a new heartbeat, which shows that the disk answers that node.
 			if protected && !blocks[id].Changed.After(dead.at) {
 				continue
 			}

@@ -47,19 +47,25 @@ func (d *deathWatch) restore() {
 	if text, err := os.ReadFile(d.Path(historyFile)); err == nil {
 		_ = json.Unmarshal(text, &d.history.saved) // without the findings, a proof only takes longer
 	}
+	// Only the heartbeats with a finding are added. The node may have booted since, and a notice for a new one would reset it.
 	now := d.Now()
+	add := func(nodes map[int]silentNode, node int, region cluster.Region, generation uint64) {
+		if _, found := nodes[node]; !found {
+			nodes[node] = silentNode{at: now, generations: map[cluster.Region]uint64{}}
+		}
+		nodes[node].generations[region] = generation
+	}
 	d.Look(func(v *watch.View) {
 		for region, r := range v.Running {
 			for node, b := range r.Blocks {
 				id := heartbeatID(v, region, b.Generation)
 				found := d.history.saved[id]
 				d.history.ran[id] = found.Ran
-				silent := silentNode{at: now, generations: measureSilence(v, node).generations}
 				switch {
 				case found.Dead:
-					d.dead[node] = silent
+					add(d.dead, node, region, b.Generation)
 				case found.DyingAt != 0 && found.DyingAt == b.Sequence:
-					d.dying[node] = silent
+					add(d.dying, node, region, b.Generation)
 				}
 			}
 		}
@@ -93,4 +99,14 @@ func (d *deathWatch) save() {
 	d.history.saved = findings
 	text, _ := json.Marshal(findings) // it has only plain types
 	_ = smallfile.Write(d.Path(historyFile), text, 0o600)
+}
+
+// allRan reports whether an earlier run of the service has seen each of some heartbeats run.
+func (h history) allRan(v *watch.View, generations map[cluster.Region]uint64) bool {
+	for region, generation := range generations {
+		if !h.ran[heartbeatID(v, region, generation)] {
+			return false
+		}
+	}
+	return true
 }

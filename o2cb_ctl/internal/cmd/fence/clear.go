@@ -6,7 +6,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -82,44 +84,54 @@ func (c *command) releaseDisk(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	needed, err := mayRelease(fence.Status("/"), disks, onlineNode(ctx))
+	own, online := localNode(ctx)
+	needed, err := mayRelease(fence.Status("/"), disks, own, online)
 	if err != nil || !needed {
 		return err
 	}
-	// Without force, Clear refuses while a fenced node may only be paused. A disk that is not reserved fences no node.
-	force := !slices.ContainsFunc(disks, func(d fence.Disk) bool { return d.State != fence.Waiting })
-	return c.printResult(fence.Clear(ctx, c.release, force), true,
+	// Without force, Clear refuses while a fenced node may only be paused.
+	return c.printResult(fence.Clear(ctx, c.release, false), true,
 		"o2cb: storage fencing has ended on "+c.release+", so that this node can write to it with ocfs2-tools", "")
 }
 
-// onlineNode returns the name of this node, or "" if its cluster is offline.
-func onlineNode(ctx context.Context) string {
-	st, err := libo2cb.New(libo2cb.Options{}).Status(ctx)
-	if err != nil || !st.Online || st.Cluster == nil {
-		return ""
-	}
-	for _, n := range st.Cluster.Nodes {
-		if n.Local {
-			return n.Name
+// localNode returns this node as the keys of [fence.Inspect] show it: its name, or its number while the cluster is offline.
+// own is "" for a machine that belongs to no cluster.
+func localNode(ctx context.Context) (own string, online bool) {
+	m := libo2cb.New(libo2cb.Options{})
+	if st, err := m.Status(ctx); err == nil && st.Cluster != nil {
+		for _, n := range st.Cluster.Nodes {
+			if n.Local {
+				return n.Name, st.Online
+			}
 		}
 	}
-	return ""
+	configured, err := m.Export("")
+	if err != nil {
+		return "", false
+	}
+	hostname, _ := os.Hostname() // no node has an empty name
+	for _, c := range configured.Clusters {
+		if n, err := c.LocalNode(hostname); err == nil {
+			return strconv.Itoa(n.Number), false
+		}
+	}
+	return "", false
 }
 
 // mayRelease reports whether some disks have to be cleared for a node that leaves, and fails if that node must not do
-// it. own is its name, or "" if its cluster is offline.
-func mayRelease(r fence.Report, disks []fence.Disk, own string) (needed bool, err error) {
+// it. own and online are the results of [localNode].
+func mayRelease(r fence.Report, disks []fence.Disk, own string, online bool) (needed bool, err error) {
 	for _, d := range disks {
 		hasKey := slices.Contains(d.Keys, own)
 		switch {
-		case d.State == fence.Waiting && (hasKey || own == ""):
+		case d.State == fence.Waiting && hasKey:
 			// The key of this node counts as its consent, so a later mount would reserve the disk.
 		case d.State != fence.Protected:
 			continue
 		case !r.StorageFencingDefault:
 			// The administrator has made a choice, which a package must not undo.
 			return false, errors.New(settings.StorageFencing + " is not empty")
-		case !hasKey:
+		case !hasKey || !online:
 			// A machine that was removed from the cluster, or fenced, must not end the protection of the others.
 			return false, fmt.Errorf("this node is offline, or has no key on %s", d.Name)
 		}
