@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/o2cb-go/o2cb/internal/sys/rootpath"
+	"github.com/o2cb-go/o2cb/internal/sys/shellword"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
@@ -123,6 +124,9 @@ func (e *examination) settings(context.Context) []Result {
 	if disabled && why.Code == settings.CodeDisabled {
 		if e.status.Unconfigured {
 			why.Mend = startCluster(e.status)
+		} else if e.wanted != nil && !e.isBootCluster(e.wanted.Name) {
+			// The file that Debian installs names the cluster ocfs2, which "service enable" would fail to start.
+			why.Mend = "o2cb_ctl configure --enabled --cluster " + shellword.Quote(e.wanted.Name)
 		}
 		results = append(results, Result{
 			Check:   check,
@@ -134,6 +138,12 @@ func (e *examination) settings(context.Context) []Result {
 		})
 	}
 	return orOK(results, check, "the cluster starts at boot")
+}
+
+// isBootCluster reports whether the settings name a cluster as the one to start.
+func (e *examination) isBootCluster(name string) bool {
+	s, _, _, err := settings.LoadMachine(e.root)
+	return err == nil && s.BootCluster == name
 }
 
 // permissions checks whether other users can change the programs and configuration files that root uses.

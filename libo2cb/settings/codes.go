@@ -18,7 +18,7 @@ const (
 	CodeRepeatedVariable    cluster.Code = "repeated-variable"    // a repeated variable; the last assignment applies
 	CodeNumberSyntax        cluster.Code = "number-syntax"        // not a decimal number
 	CodeStack               cluster.Code = "stack"                // a stack name that is not four characters long
-	CodeBoolean             cluster.Code = "boolean"              // neither true nor false, and so false
+	CodeBoolean             cluster.Code = "boolean"              // no word for yes or no, and so false
 )
 
 // Codes of the findings in an answer file.

@@ -66,6 +66,12 @@ func (r *reader) read(text string) *Settings {
 	r.interpret(s)
 	if s.FenceAfter == "" && r.garbledFenceAfter(text) {
 		s.FenceAfter = DryRun
+		for i := range r.findings {
+			if f := &r.findings[i]; f.Code == CodeUnknownVariable && f.Meant == FenceAfter {
+				f.Found += "; " + FenceAfter + " therefore is " + DryRun
+				f.Missing = FenceAfter
+			}
+		}
 	}
 	return s
 }

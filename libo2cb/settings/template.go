@@ -13,7 +13,7 @@ const template = `# Settings of the O2CB cluster stack: what starts at boot, and
 # file by hand, write one NAME=VALUE on a line: a word, or a text in one pair of quotes.
 # The file is never run: $NAME and $(COMMAND) are errors. An empty value is the default.
 
-# true: load the driver and start the cluster at boot. Anything else is false.
+# true: load the driver and start the cluster at boot. false: do not.
 O2CB_ENABLED=false
 
 # Cluster stack; this package works with o2cb.

@@ -4,8 +4,10 @@ package verdict
 
 import (
 	"context"
+	"strings"
 	"testing"
 
+	"github.com/o2cb-go/o2cb/internal/testutil/fixture"
 	"github.com/o2cb-go/o2cb/libo2cb"
 )
 
@@ -54,5 +56,27 @@ func TestShared(t *testing.T) {
 	}
 	if outer.System.NodeCache == nil || inner.System.NodeCache != outer.System.NodeCache {
 		t.Error("the nodes are not shared")
+	}
+}
+
+// TestUnknownWords: a mistake in the settings is a problem if it switches a protection off.
+func TestUnknownWords(t *testing.T) {
+	for line, want := range map[string]Word{
+		"O2CB_STORAGE_FENCING=auto":     Degraded,
+		"O2CB_IF_DECLARED_DEAD=halt":    Degraded,
+		"O2CB_FENCE_AFTER=1m":           Degraded,
+		"O2CB_FENCE_AFTR=10":            Degraded,
+		"O2CB_WATCHDOG_FENCING=1":       Degraded,
+		"O2CB_FENCE_RESTART=always":     Healthy,
+		"O2CB_STORAGE_FENCING=disabled": Healthy,
+		"O2CB_IF_DECLARED_DEAD=no":      Healthy,
+		"O2CB_COLOUR=red":               Healthy,
+	} {
+		f := facts{status: libo2cb.Status{Online: true, Cluster: &libo2cb.ClusterStatus{}}}
+		f.readSettings(readNextBoot(fixture.Tree(t, map[string]string{"etc/default/o2cb": "# comment\n" + line + "\n"})))
+		c := judge(f)
+		if c.Verdict != want || want == Degraded && !strings.Contains(c.Problems[0].Found, "etc/default/o2cb:2: ") {
+			t.Errorf("%s: %s, %+v; want %s", line, c.Verdict, c.Problems, want)
+		}
 	}
 }

@@ -204,7 +204,13 @@ func newBeforeRemoval(env *front.Env) *cobra.Command {
 			if info, err := os.Stat(env.Path(libo2cb.DefaultConfig)); err != nil || info.Size() == 0 {
 				return nil // this machine is not a node
 			}
-			set, _, _, err := settings.LoadMachine(env.Root)
+			set, path, _, err := settings.LoadMachine(env.Root)
+			if err == nil && set.Enabled {
+				// The init script of ocfs2-tools takes any other word than true for false.
+				if _, err := settings.EnableBoot(cmd.Context(), path, true); err != nil {
+					cli.Printf(env.Std.Err, "o2cb: warning: ocfs2-tools starts the cluster only with %s=true: %v\n", settings.Enabled, err)
+				}
+			}
 			written, err := sysctl.Persist(env.Root, err == nil && set.RestartsAfterPanic())
 			if written {
 				cli.Printf(env.Std.Out, "o2cb: wrote %s, because ocfs2-tools does not set the kernel's parameters\n", sysctl.File)
