@@ -22,7 +22,15 @@ const setParameter Verb = "set kernel parameter"
 // A failure is only reported: /proc/sys is read-only in a container, and the cluster must start there too.
 func (l *loading) setSysctls() error {
 	set, _, _, err := settings.LoadMachine(l.root)
-	missing := sysctl.Missing(l.root, err == nil && set.RestartsAfterPanic())
+	restart := err == nil && set.RestartsAfterPanic()
+	// The file comes first, because tuned may be starting at the same time. It then either finds the file, or has
+	// already written the values that Missing reads.
+	if !l.preview {
+		if err := sysctl.Pin(l.root, restart); err != nil {
+			l.done.add(Skip, fmt.Sprintf("the kernel's parameters for tuned: %v", err), false)
+		}
+	}
+	missing := sysctl.Missing(l.root, restart)
 	for _, name := range slices.Sorted(maps.Keys(missing)) {
 		assignment := name + "=" + shellword.Quote(missing[name])
 		if !l.preview {

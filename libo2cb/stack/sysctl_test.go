@@ -32,7 +32,14 @@ func TestLoadSetsSysctls(t *testing.T) {
 		if err != nil || running() != before || !strings.Contains(fmt.Sprint(previewed), "set kernel parameter kernel.panic_on_oops=1") {
 			t.Errorf("%q: the preview lists %v (%v), and leaves %s", settings, previewed, err, running())
 		}
+		pinned := filepath.Join(root, "run/sysctl.d/00-o2cb.conf")
+		if _, err := os.Stat(pinned); err == nil {
+			t.Errorf("%q: the preview has written %s", settings, pinned)
+		}
 		done, err := s.Load(t.Context(), nil)
+		if text, err := smallfile.Read(pinned); !strings.Contains(text, "net.ipv4.tcp_wmem = 4096 2097152") {
+			t.Errorf("%q: tuned would find %q (%v)", settings, text, err)
+		}
 		if want := seconds + ", 1, 4096 2097152 4194304"; err != nil || running() != want || fmt.Sprint(done) != fmt.Sprint(previewed) {
 			t.Errorf("%q: Load did %v (%v), and the kernel has %s, want %s", settings, done, err, running(), want)
 		}

@@ -43,6 +43,43 @@ func Missing(root string, restart bool) map[string]string {
 	return missing
 }
 
+// Pin writes the values that a node needs to a file in /run/sysctl.d. tuned applies that folder after each profile, so
+// a profile cannot lower them. Pin leaves out what [Missing] does, and includes the values that the kernel has already.
+func Pin(root string, restart bool) error {
+	missing := Missing(root, restart)
+	tooLow := ForSendBuffer(root)
+	text := ""
+	for _, name := range []string{Panic, PanicOnOops, BufferSizes, UnsentLimit} {
+		value := missing[name]
+		if value == "" {
+			running, _ := smallfile.Read(Path(root, name))
+			value = strings.Join(strings.Fields(running), " ")
+			if value == "" || value == "0" || tooLow[name] != "" {
+				continue
+			}
+		}
+		file, configured := lookup(root, name)
+		isOverridden := file != "" && configured != value
+		if isOverridden || name == Panic && !restart {
+			continue
+		}
+		// The kernel keeps the numbers that a write leaves out. So a profile can still raise the largest buffer.
+		if sizes := strings.Fields(value); len(sizes) > 2 {
+			value = sizes[0] + " " + sizes[1]
+		}
+		text += name + " = " + value + "\n"
+	}
+	path := filepath.Join(root, runtimeFile)
+	if _, err := os.Lstat(path); text == "" && err != nil {
+		return nil
+	}
+	if err := smallfile.MakeDirectories(filepath.Dir(path)); err != nil {
+		return err
+	}
+	const header = "# Written at each start of o2cb, so that tuned keeps these values. A file in /etc/sysctl.d overrides them.\n"
+	return smallfile.Write(path, []byte(header+text), 0o644)
+}
+
 // Persist writes File, so that a node keeps its parameters without this program. It never changes an existing file,
 // and writes no parameter that another file sets. It reports whether it has written the file.
 func Persist(root string, restart bool) (written bool, err error) {

@@ -70,3 +70,32 @@ func TestPersist(t *testing.T) {
 		}
 	}
 }
+
+func TestPin(t *testing.T) {
+	const buffers, unsent = "/proc/sys/net/ipv4/tcp_wmem", "/proc/sys/net/ipv4/tcp_notsent_lowat"
+	const panics, onOops = "kernel.panic = 30\n", "kernel.panic_on_oops = 1\n"
+	const small, raised = "4096 16384 4194304", BufferSizes + " = 4096 2097152\n"
+	for name, c := range map[string]struct {
+		restart bool
+		files   []string
+		want    string // without the comment
+	}{
+		"the defaults":          {true, []string{buffers, small, unsent, "4294967295"}, panics + onOops + raised + UnsentLimit + " = 4294967295\n"},
+		"after a profile":       {true, []string{buffers, small, unsent, "131072"}, panics + onOops + raised + UnsentLimit + " = 2097152\n"},
+		"a larger buffer":       {false, []string{buffers, "4096\t3000000\t4194304"}, onOops + BufferSizes + " = 4096 3000000\n"},
+		"a chosen small buffer": {false, []string{buffers, small, "/usr/lib/sysctl.d/a.conf", BufferSizes + "=" + small}, onOops},
+		"a chosen 0":            {true, []string{"/etc/sysctl.d/a.conf", "kernel.panic=0"}, onOops},
+		"the command line":      {true, []string{"/proc/cmdline", "panic=-1", "/proc/sys/kernel/panic", "-1"}, onOops},
+		"a changed setting":     {false, []string{runtimeFile, panics, "/proc/sys/kernel/panic", "30"}, onOops},
+	} {
+		root := stockMachine(t, c.files...)
+		err := Pin(root, c.restart)
+		text, _ := os.ReadFile(filepath.Join(root, runtimeFile))
+		if _, got, _ := strings.Cut(string(text), "\n"); got != c.want || err != nil {
+			t.Errorf("%s: the file has %q (%v), want %q", name, got, err, c.want)
+		}
+		if source := Source(root, PanicOnOops); source != "" {
+			t.Errorf("%s: %s counts as the administrator's file", name, source)
+		}
+	}
+}

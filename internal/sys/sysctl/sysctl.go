@@ -18,6 +18,10 @@ import (
 // File has the parameters for a node without this program, and the fixes of doctor. Its number is low, so that the administrator's files override it.
 const File = "/etc/sysctl.d/20-o2cb.conf"
 
+// runtimeFile is written by [Pin]. It sorts before all other files, so that they override it. It needs another name
+// than File, because tuned lets a file in /run hide the one in /etc.
+const runtimeFile = "/run/sysctl.d/00-o2cb.conf"
+
 const commandLine = "/proc/cmdline"
 
 // Path returns the file of a parameter in /proc.
@@ -70,7 +74,10 @@ func bootFiles(root string) (files []string) {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(folders)) {
-		files = append(files, folders[name]+name)
+		// Our own values must not pass for the administrator's choice.
+		if file := folders[name] + name; file != runtimeFile {
+			files = append(files, file)
+		}
 	}
 	if unitfile.HasSystemd(root) {
 		return files // systemd reads sysctl.conf only if one of them links to it
