@@ -4,6 +4,8 @@ package settings
 
 import (
 	"cmp"
+	"errors"
+	"io/fs"
 	"strings"
 
 	"github.com/o2cb-go/o2cb/libo2cb/internal/dpkghook"
@@ -21,6 +23,9 @@ func readDuringUpgrade(path string) ([]byte, error) {
 		}
 	}
 	text, err := read(path)
+	if errors.Is(err, fs.ErrNotExist) && len(saved) > 0 {
+		return saved, nil // a purge has deleted the file
+	}
 	if err != nil || len(saved) == 0 {
 		return text, err
 	}

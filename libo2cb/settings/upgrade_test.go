@@ -34,3 +34,14 @@ func TestLoadDuringUpgrade(t *testing.T) {
 		}
 	}
 }
+
+func TestLoadDuringPurge(t *testing.T) {
+	root := fixture.Tree(t, map[string]string{"etc/o2cb/settings-before-dpkg": "O2CB_FENCE_AFTER=never\n"})
+	if s, _, _, err := LoadMachine(root); err != nil || s.FenceAfter != Never {
+		t.Errorf("without the file: %+v, %v", s, err)
+	}
+	fixture.FileIn(t, root, defaultFile, "O2CB_ENABLED=true\n")
+	if s, _, _, err := LoadMachine(root); err != nil || s.FenceAfter != "" {
+		t.Errorf("with a new file: %+v, %v", s, err)
+	}
+}

@@ -78,7 +78,8 @@ func state(n *lab.Node) string {
 			\( -name '*o2*' -o -name '*ocfs2*' \) -printf '%p %y %l\n' -type f -exec md5sum {} + 2>/dev/null | sort
 		dpkg --verify ocfs2-tools
 		dpkg-divert --list '*o2cb*'
-		md5sum etc/default/o2cb`).Stdout
+		dpkg-divert --list '*dpkg-reconfigure*'
+		md5sum etc/default/o2cb usr/sbin/dpkg-reconfigure*`).Stdout
 }
 
 // fstab lists the volume of the first disk.

@@ -11,8 +11,8 @@ import (
 	"github.com/o2cb-go/o2cb/tests/harness/rig"
 )
 
-// keepsSettings reinstalls ocfs2-tools, whose postinst rewrites /etc/default/o2cb. Our lines return to that file, and
-// are in effect while they are missing.
+// keepsSettings reinstalls, reconfigures and purges ocfs2-tools, which rewrites or deletes /etc/default/o2cb. Our lines
+// return to that file, and are in effect while they are missing.
 func keepsSettings(t *testing.T, n *lab.Node) {
 	const (
 		line  = "O2CB_FENCE_AFTER=never"
@@ -32,6 +32,18 @@ func keepsSettings(t *testing.T, n *lab.Node) {
 	dpkg(n, "--force-depends", "--unpack", filepath.Join(debFolder, filepath.Base(deb)))
 	kept("in two runs, as by apt", dpkg(n, "--force-depends", "--configure", "ocfs2-tools"))
 	n.MustRun("rm", probe)
+
+	// dpkg-reconfigure runs no hook. Its answers take effect, and a line that was just added by hand stays.
+	n.MustShell(`echo O2CB_STORAGE_FENCING=false >>/etc/default/o2cb
+		printf 'yes\nweb\n91\n30000\n2000\n2000\n' | dpkg-reconfigure --frontend teletype ocfs2-tools`)
+	const both = "test $(grep -cx -e " + line + " -e O2CB_STORAGE_FENCING=false -e O2CB_HEARTBEAT_THRESHOLD=91 /etc/default/o2cb) = 3"
+	n.MustShell(both)
+
+	dpkg(n, "--purge", "ocfs2-tools")
+	n.MustShell(both)
+	install(t, n, deb)
+	n.MustShell(both + " && o2cb_ctl service is-enabled")
+	n.WriteFile("/etc/default/o2cb", []byte(settings+line+"\n"), 0o644)
 
 	// A fatal error of dpkg skips the hook, and so leaves the copy.
 	n.MustShell("! dpkg --install /missing.deb && sed -i /" + line + "/d /etc/default/o2cb && test -f /etc/o2cb/settings-before-dpkg")
