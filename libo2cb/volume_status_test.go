@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/o2cb-go/o2cb/internal/testutil/fixture"
+	"github.com/o2cb-go/o2cb/libo2cb/reset"
 )
 
 func TestVolumeStates(t *testing.T) {
@@ -162,5 +163,19 @@ func TestTwoDisks(t *testing.T) {
 		if err != nil || got != test.want {
 			t.Errorf("%s: %s%v, want %s", name, got, err, test.want)
 		}
+	}
+}
+
+// TestUncheckedWithoutDisk: a user who cannot read the disks still sees which volume needs a check.
+func TestUncheckedWithoutDisk(t *testing.T) {
+	root := fixture.Tree(t, map[string]string{
+		"dev/sda": "", "sys/class/block/sda/dev": "8:0\n",
+		"dev/sdb": "", "sys/class/block/sdb/dev": "8:16\n",
+	})
+	fixture.Must(t, reset.UncheckedAt(root).Mark(map[string]int64{"B": 100, "REMOVED": 100}))
+	volumes := []VolumeStatus{{Source: "/dev/sda", State: VolumeOK}, {Source: "/dev/sdb", State: VolumeOK}}
+	New(Options{Root: root}).addUnchecked(volumes, []RegionStatus{{Name: "A", Device: "sda"}, {Name: "B", Device: "sdb"}})
+	if !volumes[0].UncheckedSince.IsZero() || volumes[1].UncheckedSince.IsZero() {
+		t.Errorf("%+v", volumes)
 	}
 }

@@ -52,8 +52,20 @@ func volumeProblems(s libo2cb.Status) []Result {
 	return results
 }
 
-// diskRisks returns how the disk of a mounted volume can lose data later, although the volume works now.
+// diskRisks returns how the disk of a mounted volume can lose data, or may have lost some, although the volume works now.
 func diskRisks(v libo2cb.VolumeStatus) (results []Result) {
+	if !v.UncheckedSince.IsZero() {
+		results = append(results, Result{
+			Check:   "volumes",
+			State:   Error,
+			Code:    "volume-unchecked",
+			Subject: v.Target,
+			Found: fmt.Sprintf("%s may be damaged: at %s this node could still write to it after it was declared dead",
+				v.Target, v.UncheckedSince.Format(time.DateTime)),
+			Fix: "unmount the volume on all nodes, then " + checkCommands(v) +
+				"  # then compare the files with a backup: it does not find overwritten contents",
+		})
+	}
 	if v.DiskBytes < v.Bytes {
 		results = append(results, Result{
 			Check:   "volumes",

@@ -10,7 +10,7 @@
 //
 // This package exists for the product itself. Other programs should start at package libo2cb.
 //
-// After the restart, Read returns the reasons.
+// After the restart, Read returns the reasons, and [Unchecked] lists the volumes that need a check.
 //
 // If the restart can wait until programs have ended and data is written, use systemctl reboot.
 package reset

@@ -48,6 +48,7 @@ const (
 const (
 	superMajor       = inodeBody + 0x00 // s_major_rev_level, u16
 	superMinor       = inodeBody + 0x02 // s_minor_rev_level, u16
+	superLastCheck   = inodeBody + 0x10 // s_lastcheck, u64
 	superCompat      = inodeBody + 0x1c // s_feature_compat, u32
 	superIncompat    = inodeBody + 0x20 // s_feature_incompat, u32
 	superROCompat    = inodeBody + 0x24 // s_feature_ro_compat, u32

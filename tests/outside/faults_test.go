@@ -177,6 +177,13 @@ func (s scene) resumeLate(resume func()) {
 		s.resetByHand(s.active, "reset", "still runs 20 s after it was resumed")
 	}
 	s.sleep(0) // boots it
+	if s.disk.name == "plain" {
+		// The node now says that the volume needs a check. The test checks only a copy, so it ends that alarm itself.
+		s.wait(history.Rejoin, func() bool {
+			_, err := s.try(s.active, time.Minute, "rm -rf /var/lib/clinit/unchecked && sync -f /var/lib")
+			return err == nil
+		})
+	}
 }
 
 // split separates the active node from the other two. It still reaches the client and the disk.

@@ -11,6 +11,7 @@ import (
 	"github.com/o2cb-go/o2cb/internal/sys/rootpath"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/beat"
+	"github.com/o2cb-go/o2cb/libo2cb/reset"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
@@ -98,6 +99,7 @@ func (d *Disks) ReadSizes(ctx context.Context, volumes []libo2cb.VolumeStatus) {
 					v.UsedBytes = usage.Used
 					v.ReservedBytes = usage.Reserved
 					v.Indexed = usage.Indexed
+					v.UncheckedSince = reset.UncheckedAt(d.root).Since(usage.UUID, usage.LastCheck)
 				}
 			})
 		}

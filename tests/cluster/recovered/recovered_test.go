@@ -73,6 +73,8 @@ func TestReset(t *testing.T) {
 		if said := victim.Run("o2cb_ctl", "why").Stdout; !strings.Contains(said, "declared") || !strings.Contains(said, "fsck.ocfs2") {
 			t.Errorf("why names neither the reset nor fsck:\n%s", said)
 		}
+		// Only the volumes that it had mounted need a check.
+		victim.MustShell(fmt.Sprintf("test $(ls /var/lib/clinit/unchecked | wc -l) = %d", min(round+1, 2)))
 		victim.MustRun("o2cb_ctl", "online")
 		rig.Hasten(victim)
 	}
@@ -101,6 +103,7 @@ func TestReset(t *testing.T) {
 	survivor.PowerOff() // the resumed node could crash it
 	resume()
 	rig.Await(t, victim, "the node only warns", "o2cb_ctl fence | grep 'replayed its journal'", "o2cb_ctl fence")
+	rig.Await(t, victim, "the verdict names the volume", "o2cb_ctl status | grep '/mnt/0 may be damaged'", "o2cb_ctl status")
 }
 
 // awaitWatch waits until the service has had time to see a new mount.

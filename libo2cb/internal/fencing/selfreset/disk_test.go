@@ -5,6 +5,7 @@ package selfreset
 import (
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -17,6 +18,8 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/keys"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/reservation"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
+	"github.com/o2cb-go/o2cb/libo2cb/stack"
+	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
 // disk is a disk with reservations, whose only user is this node.
@@ -72,6 +75,11 @@ func (n *nodeWithDisk) Below(device string) ([]host.Disk, error) {
 	return []host.Disk{{ID: "sda", Name: "sda", Reservations: &n.disk}}, nil
 }
 
+// Volume returns a volume whose UUID is the name of its device.
+func (n *nodeWithDisk) Volume(device string) (host.Volume, error) {
+	return superblock{super: &volume.Volume{UUID: device, Stack: stack.Label}}, nil
+}
+
 func newNodeWithDisk(t *testing.T, mounts ...host.Mount) *nodeWithDisk {
 	n := &nodeWithDisk{node: newNode(t), mounts: append(mounts, host.Mount{Device: "sda"})}
 	old := n.service
@@ -109,13 +117,14 @@ func TestEvidenceOnProtectedDisks(t *testing.T) {
 		event  func(*testing.T, *nodeWithDisk)
 		mounts []host.Mount
 		want   logtext.Sentence
+		marks  string // of the volumes that need a check
 	}{
-		"a notice":                        {fencedNotice, nil, logtext.KeyRemoved},
-		"a notice, and it has its key":    {notice, nil, logtext.FenceNotice},
-		"a notice, an unprotected disk":   {notice, unprotected, logtext.FenceNotice},
-		"a notice of a removed key":       {revoked, nil, logtext.KeyRemoved},
-		"a lost key":                      {lostKey, nil, logtext.KeyRemoved},
-		"a lost key, an unprotected disk": {lostKey, unprotected, logtext.PartlyFenced},
+		"a notice":                        {fencedNotice, nil, logtext.KeyRemoved, ""},
+		"a notice, and it has its key":    {notice, nil, logtext.FenceNotice, "sda.0"},
+		"a notice, an unprotected disk":   {notice, unprotected, logtext.FenceNotice, "loop0.0 sda.0"},
+		"a notice of a removed key":       {revoked, nil, logtext.KeyRemoved, ""},
+		"a lost key":                      {lostKey, nil, logtext.KeyRemoved, ""},
+		"a lost key, an unprotected disk": {lostKey, unprotected, logtext.PartlyFenced, "loop0.0"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			n := newNodeWithDisk(t, tt.mounts...)
@@ -123,6 +132,9 @@ func TestEvidenceOnProtectedDisks(t *testing.T) {
 			synctest.Wait()
 			if got := n.service.Evidence(); !tt.want.Matches(got) {
 				t.Errorf("%s: the evidence is %q", name, got)
+			}
+			if got := strings.Join(readMarks(n.service), " "); got != tt.marks {
+				t.Errorf("%s: the marks are %q, want %q", name, got, tt.marks)
 			}
 		})
 	}

@@ -44,6 +44,7 @@ type node struct {
 func (*node) Now() time.Time                                   { return time.Now() }
 func (*node) Sleep(ctx context.Context, d time.Duration) error { return patience.Sleep(ctx, d) }
 func (*node) Below(string) ([]host.Disk, error)                { return nil, nil }
+func (*node) Mounts() []host.Mount                             { return nil }
 func (n *node) Reset(string)                                   { n.resets++ }
 
 func (n *node) Send(_ netip.Addr, notice []byte) error {

@@ -59,6 +59,7 @@ func (s *Service) watchMount(ctx context.Context, m host.Mount) {
 	if v.Superblock().Stack != stack.Label {
 		return
 	}
+	s.noteMount(m, v.Superblock())
 	w := &mountWatch{
 		Service:  s,
 		mount:    m,

@@ -115,7 +115,7 @@ func (s *Service) handleNotice(message []byte) {
 		}
 		// The notices for an earlier boot continue until this boot writes a heartbeat. They must not reset it.
 		if slices.Contains(own, value) && !s.winsSplit(sender) {
-			s.declaredDead(s.noticeEvidence(sender))
+			s.noticed(sender)
 		}
 	}
 }
@@ -140,14 +140,15 @@ func (s *Service) ownValues() (values []uint64) {
 	return values
 }
 
-// noticeEvidence returns the evidence for a notice that says that this node was fenced.
-func (s *Service) noticeEvidence(sender int) string {
+// noticed acts on a notice that says that this node was fenced.
+func (s *Service) noticed(sender int) {
 	// If all disks are protected, this node has done no damage. After KeyRemoved, "o2cb_ctl why" advises no repair.
 	// The disks can change between the two calls, so the list may be empty.
 	if disks := s.keys.Reports(); len(disks) > 0 && s.keys.AllProtected(true) && !s.stillWrites() {
-		return logtext.KeyRemoved.With(disks[0].Name)
+		s.fenced(disks[0].Name)
+		return
 	}
-	return logtext.FenceNotice.With(host.Name(s.Online(), sender))
+	s.declaredDead(logtext.FenceNotice.With(host.Name(s.Online(), sender)))
 }
 
 // stillWrites reports whether the disks accept this node's writes although they are protected. The fence has then come too

@@ -17,7 +17,8 @@
 // A false reset stops a healthy node. So each check makes sure that its evidence is about this boot, and not about an earlier
 // one, or about the copy of a heartbeat in a snapshot.
 //
-// The package also prepares each mount for the recovery of another node (recovery.go).
+// The package also marks the volumes that need a check after such a reset (unchecked.go), and prepares each mount for the
+// recovery of another node (recovery.go).
 //
 // # Terms
 //
@@ -30,6 +31,8 @@ package selfreset
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"sync"
 
 	"github.com/o2cb-go/o2cb/internal/message/logtext"
@@ -37,6 +40,7 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/keys"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/fencing/watch"
 	"github.com/o2cb-go/o2cb/libo2cb/settings"
+	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 
 // state says what this node knows about its own death. It only ever moves down this list.
@@ -63,7 +67,8 @@ type Service struct {
 	resetIfDead bool                     // the setting: reset this node, and do not only warn
 	demote      bool                     // see Follow
 	state       state
-	evidence    string // the first evidence; empty while the state is alive
+	evidence    string                        // the first evidence; empty while the state is alive
+	superblocks map[host.Mount]*volume.Volume // of those mounts, from their first reading
 }
 
 // New returns a service that runs until ctx ends. It only warns until the first call of Follow.
@@ -85,6 +90,7 @@ func (s *Service) Follow(ctx context.Context, set *settings.Settings, mounts []h
 	s.resetIfDead = set.IfDeclaredDead != settings.Warn
 	s.demote = demote
 	s.mounts.Match(ctx, mounts, s.watchMount)
+	maps.DeleteFunc(s.superblocks, func(m host.Mount, _ *volume.Volume) bool { return !slices.Contains(mounts, m) })
 }
 
 // Evidence returns why this node counts as dead, or "".
@@ -99,14 +105,22 @@ func (s *Service) lostKey(disk string) {
 	// After the evidence KeyRemoved, "o2cb_ctl why" advises no repair. That would be wrong if this node could still write
 	// to another disk.
 	if s.keys.AllProtected(true) {
-		s.declaredDead(logtext.KeyRemoved.With(disk))
+		s.fenced(disk)
 	} else {
 		s.declaredDead(logtext.PartlyFenced.With(disk))
 	}
 }
 
-// declaredDead resets this node, unless the setting forbids that. If the node still runs, it logs the first evidence.
-func (s *Service) declaredDead(evidence string) {
+// fenced acts on a fence while all disks are protected. It marks no volume, although some keys may not be gone yet:
+// each is removed before its journal is replayed.
+func (s *Service) fenced(disk string) { s.act(logtext.KeyRemoved.With(disk), func() {}) }
+
+// declaredDead acts on any other evidence.
+func (s *Service) declaredDead(evidence string) { s.act(evidence, s.markUnchecked) }
+
+// act calls record and resets this node, unless the setting forbids that. If the node still runs, it records and logs the
+// first evidence.
+func (s *Service) act(evidence string, record func()) {
 	s.mu.Lock()
 	isFirst := s.state == alive
 	if isFirst {
@@ -119,6 +133,9 @@ func (s *Service) declaredDead(evidence string) {
 	}
 	s.mu.Unlock()
 
+	if isFirst || mustReset {
+		record()
+	}
 	why := logtext.DeclaredDead.With(evidence)
 	if mustReset {
 		s.Reset(why)

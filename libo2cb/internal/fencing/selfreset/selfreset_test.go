@@ -54,6 +54,7 @@ func (s *scripted) Sleep(ctx context.Context, d time.Duration) error { return pa
 func (s *scripted) Lasts(host.Mount) bool                            { return !s.unmounted.Load() }
 func (s *scripted) Volume(string) (host.Volume, error)               { return scriptedVolume{scripted: s}, nil }
 func (s *scripted) Below(string) ([]host.Disk, error)                { return nil, nil }
+func (s *scripted) Mounts() []host.Mount                             { return nil }
 func (s *scripted) Reset(why string)                                 { s.reason = why }
 func (s *scripted) Warnf(string, ...any)                             {}
 func (s *scripted) Errorf(string, ...any)                            {}
