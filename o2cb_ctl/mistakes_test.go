@@ -61,7 +61,7 @@ func mistakes() []mistake {
 		{"guide 3", "gives a flag its value behind a blank", bare, "", "o2cb_ctl configure --no-start --enabled true --cluster web", "true", "o2cb_ctl configure --no-start --enabled=true --cluster web"},
 		{"guide 3", "misspells the cluster", bare, "", "o2cb_ctl configure --no-start --enabled --cluster wbe", "", "o2cb_ctl check"},
 		{"guide 3", "starts a cluster that is not in the file", bare, "", "o2cb_ctl online wbe --dry-run", "", "o2cb_ctl online web --dry-run"},
-		{"guide 3", "misspells true", online, setting("O2CB_ENABLED=ture\\nO2CB_BOOTCLUSTER=web\\n"), "service o2cb start", "", ""},
+		{"guide 3", "misspells true", online, setting("O2CB_ENABLED=ture\\nO2CB_BOOTCLUSTER=web\\n"), "service o2cb start", "sed -i s/ture/true/ $ROOT/etc/default/o2cb", ""},
 		{"guide 3", "misspells a setting", online, setting("O2CB_ENABLED=true\\nO2CB_BOOT_CLUSTER=web\\n"), "service o2cb start", "", ""},
 		{"guide 3", "starts what is not enabled", online, setting("O2CB_ENABLED=false\\nO2CB_BOOTCLUSTER=web\\n"), "service o2cb start", "", ""},
 		{"guide 3", "swaps the words", online, setting("O2CB_ENABLED=true\\nO2CB_BOOTCLUSTER=web\\n"), "o2cb_ctl service web start", "", ""},
