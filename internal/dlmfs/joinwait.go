@@ -28,15 +28,21 @@ const JoinWaitPause = 50 * time.Millisecond
 // checkTime is longer than the check takes until its first result.
 const checkTime = 20 * time.Second
 
-// Unshared is a node that shares no running heartbeat with this one, and writes heartbeats to another of its volumes.
+// Unshared is a node that shares no running heartbeat with this one, and uses another of its volumes.
 type Unshared struct {
 	Node   string `json:"node"`
 	Volume string `json:"volume"` // the mount point, or the line in the list of heartbeats
 	Fix    string `json:"fix"`    // the command that starts this node's heartbeat there
+	// Stopped is true if the node writes no heartbeats now. It has never used a volume that runs here, so it might not wait
+	// for this node when it returns.
+	Stopped bool `json:"stopped,omitzero"`
 }
 
 // String says why programs wait for the node.
 func (u Unshared) String() string {
+	if u.Stopped {
+		return fmt.Sprintf("%s may return on %s, and has never used a volume on which this node runs a heartbeat", u.Node, u.Volume)
+	}
 	return fmt.Sprintf("%s writes heartbeats to %s, and shares no running heartbeat with this node", u.Node, u.Volume)
 }
 

@@ -62,6 +62,9 @@ func (d *disk) belongsTo(c *cluster.Cluster) bool {
 // hasHeartbeatOf reports whether a node's heartbeat on the volume has not ended.
 func (d *disk) hasHeartbeatOf(node int) bool { return d.history.Blocks[node].Generation != 0 }
 
+// wasUsedBy reports whether a node has ever written a heartbeat to the volume.
+func (d *disk) wasUsedBy(node int) bool { return d.history.Blocks[node].Valid }
+
 // isSharedWith reports whether this node and another one see each other in a region that runs here.
 func (d *disk) isSharedWith(node int, connected bool) bool {
 	if !d.hasHeartbeatOf(node) {

@@ -7,6 +7,9 @@
 // heartbeat with this one writes heartbeats to another listed volume. A listed volume is one in fstab or in the list of
 // heartbeats.
 //
+// A node that starts later must follow the same rule, and can do so only if it lists a volume that runs here. So programs
+// also wait for a stopped or dead node that has used another listed volume, and none of the running ones.
+//
 // Each start and each stop of a heartbeat begins a check. A start does so after its own first heartbeats. So if two
 // nodes start on different volumes at once, at least one of them sees the other.
 //

@@ -56,6 +56,14 @@ func TestListVolumes(t *testing.T) {
 	if hasIdleVolume(root, []cluster.Region{{Name: uuid, Device: "sdb1"}}) {
 		t.Error("a node with one volume begins a check")
 	}
+	fixture.Write(t, root, map[string]string{"sys/kernel/debug/o2dlm/" + uuid + "/dlm_state": ""})
+	if !hasIdleVolume(root, []cluster.Region{{Name: uuid, Device: "sdb1"}}) {
+		t.Error("the heartbeat of fsck.ocfs2 prevents a check")
+	}
+	fixture.Write(t, root, map[string]string{"sys/fs/ocfs2/sdb1/file": ""})
+	if hasIdleVolume(root, []cluster.Region{{Name: uuid, Device: "sdb1"}}) {
+		t.Error("a mounted volume begins a check")
+	}
 	fixture.Write(t, root, map[string]string{
 		"etc/fstab":            `LABEL=data /my\040data ocfs2 noauto 0 0`,
 		"etc/ocfs2/heartbeats": "/dev/sdc1\nnonsense\n" + uuid,

@@ -5,10 +5,13 @@ package joinwait
 // This file finds the listed volumes. It reads no disk, so a mount can use it.
 
 import (
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/o2cb-go/o2cb/internal/mounts/fstab"
+	"github.com/o2cb-go/o2cb/internal/mounts/startlock"
 	"github.com/o2cb-go/o2cb/internal/sys/blockdev"
 	"github.com/o2cb-go/o2cb/internal/sys/rootpath"
 	"github.com/o2cb-go/o2cb/internal/sys/shellword"
@@ -73,7 +76,16 @@ func (l listed) runsIn(regions []cluster.Region) bool {
 	})
 }
 
-// hasIdleVolume reports whether a listed volume may be none of the regions.
+// isHeldByTool reports whether a tool such as fsck.ocfs2 has locked the volume of a region. Like a mount, it joins
+// the lock domain that has the region's name. The answer is false without debugfs.
+func isHeldByTool(root string, r cluster.Region) bool {
+	_, err := os.Stat(filepath.Join(root, "sys/kernel/debug/o2dlm", r.Name))
+	return err == nil && !startlock.IsHeld(root, r.Name) && !blockdev.HasMountedVolume(root, r.Device)
+}
+
+// hasIdleVolume reports whether a listed volume may be none of the regions. The region of a tool does not count,
+// because it stops without a check.
 func hasIdleVolume(root string, regions []cluster.Region) bool {
+	regions = slices.DeleteFunc(slices.Clone(regions), func(r cluster.Region) bool { return isHeldByTool(root, r) })
 	return slices.ContainsFunc(listVolumes(root), func(l listed) bool { return !l.runsIn(regions) })
 }

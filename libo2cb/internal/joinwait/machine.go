@@ -24,6 +24,7 @@ type machine interface {
 	read(path string) (reading, error)
 	scan() []*volume.Volume
 	hasExpired(block volume.Slot) bool // this node has seen the dead time pass for this very block
+	hasStarted(block volume.Slot) bool // package heartbeat has started the heartbeat of this block
 }
 
 // reading is the state of a volume at one moment.
@@ -81,4 +82,8 @@ func (thisMachine) scan() []*volume.Volume {
 
 func (thisMachine) hasExpired(block volume.Slot) bool {
 	return hbrecord.Ended("/").Has(block, block.DeadTime)
+}
+
+func (thisMachine) hasStarted(block volume.Slot) bool {
+	return hbrecord.Started("/").HasGeneration(block)
 }
