@@ -27,6 +27,7 @@ type machine struct {
 
 	typedArguments func(device string) []string
 	kernelName     func(device string) string
+	isMountedOn    func(device, folder string) bool
 	runningCluster func() (*beat.Running, error)
 	readVolume     func(ctx context.Context, device string) (*volume.Volume, error)
 	checkNoCopy    func(ctx context.Context, device, folder string, typed []string, v *volume.Volume) error
@@ -51,6 +52,7 @@ func thisMachine() machine {
 		root:              "/",
 		typedArguments:    typedArguments,
 		kernelName:        kernelName,
+		isMountedOn:       isMountedOn,
 		runningCluster:    libo2cb.Watched,
 		readVolume:        readVolume,
 		checkNoCopy:       checkNoCopy,

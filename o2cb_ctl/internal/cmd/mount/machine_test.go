@@ -38,6 +38,7 @@ type fakeMachine struct {
 	clusterErr     error
 	heartbeatRuns  bool
 	notBlockDevice bool
+	mounted        bool
 	onStep         func(name string)
 
 	steps  []string
@@ -84,6 +85,7 @@ func (f *fakeMachine) machine() machine {
 			}
 			return "sdb"
 		},
+		isMountedOn: func(_, _ string) bool { return f.mounted },
 		runningCluster: func() (*beat.Running, error) {
 			if f.offline {
 				return nil, f.clusterErr
@@ -139,6 +141,11 @@ func TestStepsOfMount(t *testing.T) {
 		"trust-disks": {options: "trust-disks", steps: "key* service* mount*"},
 		"remount":     {options: "remount", steps: "mount"},
 		"nocluster":   {options: "nocluster", steps: "mount"},
+		"a second mount": {
+			change:  func(f *fakeMachine) { f.mounted = true },
+			message: "/dev/missing is already mounted on /", fails: true,
+		},
+		"a remount of a mounted volume": {options: "remount", change: func(f *fakeMachine) { f.mounted = true }, steps: "mount"},
 		"the heartbeat runs": {
 			change: func(f *fakeMachine) { f.heartbeatRuns = true },
 			steps:  "read copies start* check* key* service* fence* mount* release*",
@@ -301,30 +308,50 @@ func TestHoldHeartbeat(t *testing.T) {
 	)
 	mountVolume := func(f *fakeMachine) { fixture.Must(t, os.MkdirAll(filepath.Join(f.root, "sys/fs/ocfs2/sdb"), 0o755)) }
 	for name, test := range map[string]struct {
-		change func(f *fakeMachine)
-		steps  string
-		waits  bool
+		change  func(f *fakeMachine)
+		folder  string // below the root
+		options string
+		steps   string
+		waits   bool
 	}{
-		"never mounted":      {change: func(*fakeMachine) {}, steps: held, waits: true},
-		"mounted meanwhile":  {change: func(f *fakeMachine) { f.onStep = func(string) { mountVolume(f) } }, steps: held},
-		"mounted already":    {change: mountVolume},
-		"not a block device": {change: func(f *fakeMachine) { f.notBlockDevice = true }},
-		"unreadable":         {change: func(f *fakeMachine) { f.failing = "read" }, steps: "read"},
-		"global heartbeat":   {change: func(f *fakeMachine) { f.volume.GlobalHeartbeat = true }, steps: "read"},
-		"a copy":             {change: func(f *fakeMachine) { f.failing = "copies" }, steps: "read copies"},
-		"the start fails":    {change: func(f *fakeMachine) { f.failing = "start" }, steps: "read copies start*"},
-		"going offline":      {change: func(f *fakeMachine) { t.Cleanup(startlock.Forbid(f.root)) }, steps: "read copies"},
+		"never mounted":          {change: func(*fakeMachine) {}, steps: held, waits: true},
+		"mounted meanwhile":      {change: func(f *fakeMachine) { f.onStep = func(string) { mountVolume(f) } }, steps: held},
+		"mounted already":        {change: mountVolume},
+		"not a block device":     {change: func(f *fakeMachine) { f.notBlockDevice = true }},
+		"no folder":              {change: func(*fakeMachine) {}, folder: "gone"},
+		"mount makes the folder": {change: func(*fakeMachine) {}, folder: "new", options: "X-mount.mkdir=0700", steps: held, waits: true},
+		"unreadable":             {change: func(f *fakeMachine) { f.failing = "read" }, steps: "read"},
+		"global heartbeat":       {change: func(f *fakeMachine) { f.volume.GlobalHeartbeat = true }, steps: "read"},
+		"a copy":                 {change: func(f *fakeMachine) { f.failing = "copies" }, steps: "read copies"},
+		"the start fails":        {change: func(f *fakeMachine) { f.failing = "start" }, steps: "read copies start*"},
+		"going offline":          {change: func(f *fakeMachine) { t.Cleanup(startlock.Forbid(f.root)) }, steps: "read copies"},
 	} {
 		f := newFakeMachine(t)
 		test.change(f)
 		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), lifetime)
 			defer cancel()
-			f.machine().holdHeartbeat(ctx, fstab.Line{Source: "/dev/missing", Target: "/srv"})
+			f.machine().holdHeartbeat(ctx, fstab.Line{Source: "/dev/missing", Target: filepath.Join(f.root, test.folder), Options: test.options})
 			if waited := ctx.Err() != nil; waited != test.waits {
 				t.Errorf("%s: the job has waited for the end of mount(8): %t", name, waited)
 			}
 			f.wantSteps(t, test.steps)
 		})
+	}
+}
+
+// Only a mount by UUID or label looks for copies. The job must do so for each line, and still notice a stale link of udev.
+func TestHoldHeartbeatLooksForCopies(t *testing.T) {
+	for source, want := range map[string]string{"/dev/sdb": "UUID=" + testRegion, "LABEL=data": "LABEL=data"} {
+		f := newFakeMachine(t)
+		m := f.machine()
+		m.checkNoCopy = func(_ context.Context, _, _ string, typed []string, _ *volume.Volume) error {
+			if l, found := taggedSource(typed, nil, func(string) bool { return true }, nil); !found || l.Source != want {
+				t.Errorf("%s: the job looks for copies of %q, want %s", source, l.Source, want)
+			}
+			return errors.New("the volume has a copy")
+		}
+		m.holdHeartbeat(t.Context(), fstab.Line{Source: source, Target: f.root})
+		f.wantSteps(t, "read")
 	}
 }

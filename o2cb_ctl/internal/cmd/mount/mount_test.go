@@ -54,3 +54,15 @@ func TestCheckFolder(t *testing.T) {
 		}
 	}
 }
+
+func TestIsMountRoot(t *testing.T) {
+	var proc syscall.Stat_t
+	if err := syscall.Stat("/proc", &proc); err != nil {
+		t.Fatal(err)
+	}
+	for folder, want := range map[string]bool{"/proc": true, "/proc/self": false, "/": false, "/proc/none": false} {
+		if isMountRoot(folder, uint64(proc.Dev)) != want {
+			t.Errorf("%s is the root of procfs: %t", folder, !want)
+		}
+	}
+}
