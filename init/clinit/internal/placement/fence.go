@@ -31,3 +31,16 @@ func (p *Placement) FenceTrouble(name string) string {
 	return "the group cannot start, because " + failure +
 		". If you have seen that the node is off, type on " + p.Node + ": o2cb_ctl fence --confirm-off " + node
 }
+
+// pendingFence describes the wait for a fence that has not failed yet. That fence watches the dead node for a whole
+// dead time before its first attempt. The service o2cb-fence has tried earlier, and knows why the key is still there.
+func (p *Placement) pendingFence() string {
+	why := "the group waits until no dead node can write to its disks"
+	if p.DiskProblems == nil {
+		return why
+	}
+	if problems := p.DiskProblems(); problems != "" {
+		why += "; o2cb-fence reports " + problems
+	}
+	return why
+}
