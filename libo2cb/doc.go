@@ -17,6 +17,16 @@
 //   - with the cluster stacks pcmk and cman: corosync manages their members;
 //   - to learn that a node has lost the cluster: the kernel resets such a node.
 //
+// # Child processes
+//
+// A Manager runs your program again to start a heartbeat, and to read disks that may hang. The child
+// never reaches main, but the init functions of other packages can run in it. They must neither block
+// nor exit there. Do not send SIGKILL to the child "o2cb_ctl start-regions", for example through its cgroup.
+// A set-user-ID program starts heartbeats in its own process, and must not be killed meanwhile.
+//
+// A Manager does not start the service o2cb-fence, which resets a node that was declared dead. After
+// [Manager.Online], run "o2cb_ctl fence --start".
+//
 // # Packages for programs
 //
 // A release keeps the API of these packages. Most programs need only this one, conf and cluster.

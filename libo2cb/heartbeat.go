@@ -38,7 +38,8 @@ type Heartbeat struct {
 // time. StartHeartbeat needs root.
 //
 // Use it for a lock domain without a mount: a mounted volume is already a user. The count is shared
-// with the C program ocfs2_hb_ctl, and the user remains until [Manager.StopHeartbeat].
+// with the C program ocfs2_hb_ctl, and the user remains until [Manager.StopHeartbeat]. If this process
+// is killed during the start, the start is undone: see [Options].Starter.
 //
 // StartHeartbeat waits for a running change of the cluster ([ErrLocked]). It blocks other changes
 // only while it passes the region to the kernel, so a slow disk does not delay them. It also fails
@@ -73,8 +74,8 @@ func (m *Manager) startRequest(ctx context.Context, name, target string) (heartb
 	return request, nil
 }
 
-// Keeper returns the Keeper for the regions of the kernel's cluster. It is for a process that
-// starts regions on behalf of a Manager (see [Options].Starter). It fails with [ErrNoCluster] if no
+// Keeper returns the Keeper for the regions of the kernel's cluster. As [Options].Starter, it
+// starts them in this process. It fails with [ErrNoCluster] if no
 // cluster is online.
 func (m *Manager) Keeper() (*heartbeat.Keeper, error) {
 	keeper, _, err := m.keeper()

@@ -9,12 +9,12 @@ import (
 
 	"github.com/o2cb-go/o2cb/internal/sys/klog"
 	"github.com/o2cb-go/o2cb/internal/sys/reexec"
+	"github.com/o2cb-go/o2cb/libo2cb/operation"
 )
 
-// retryStop names the process that repeats the stop of a region which locks still needed when its last user left. The
-// process inherits its caller's rights. The service o2cb-fence could not do this job, because it cannot see which
+// retryStop inherits its caller's rights. The service o2cb-fence could not do this job, because it cannot see which
 // processes hold locks.
-const retryStop = "o2cb-kept"
+const retryStop = operation.RetryStopJob
 
 func init() {
 	reexec.Register(retryStop, func(args []string) error {

@@ -56,12 +56,12 @@ type Options struct {
 	// Progress, if not nil, receives the kernel's progress while heartbeat regions start in global
 	// mode. It is called on every change and once a second.
 	Progress func([]heartbeat.Progress)
-	// Find searches for volumes by UUID. Nil means [volume.FindAll]. A process that reads a hung
-	// disk cannot exit, so Find may delegate the search to another process.
+	// Find searches for volumes by UUID. If it is nil, a child process calls [volume.FindAll], because
+	// a process that has read a hung disk cannot exit.
 	Find func(ctx context.Context, root string, uuids []string) ([]*volume.Volume, error)
-	// Starter starts heartbeat regions. If it is nil, this process starts them. A process that is
-	// killed during the ten seconds of a start leaves a region that only a reboot removes, so a
-	// program that may be killed should delegate the start to another process.
+	// Starter starts heartbeat regions. If it is nil, a child process starts them, and finishes or
+	// undoes the start if this process is killed. A process that is killed during its own start leaves
+	// a region that only a reboot removes. See "Child processes" in the package's documentation.
 	Starter Starter
 	// TrustDisks starts heartbeat regions even if a disk seems to have another owner, or an
 	// intruder writes heartbeats to it. See package admission.
@@ -80,12 +80,13 @@ type Options struct {
 	// NodeCache, if not nil, makes repeated calls faster in a large cluster. Several Managers can share it.
 	NodeCache *configfs.NodeCache
 	// Logger receives a debug message for each change, and a warning when a heartbeat waits for
-	// another node. If it is nil, nothing is logged.
+	// another node and NotifyOfWait is nil. If it is nil, nothing is logged.
 	Logger logrus.FieldLogger
 	// WarnOfHandOver gets a message if this node has left a lock domain, and could not hand all values
 	// and tokens over to the other nodes. If it is nil, Logger gets the message as a warning.
 	WarnOfHandOver func(message string)
-	// NotifyOfWait, if not nil, gets a message when a stop has to wait for a mount, or for a node that does not answer.
+	// NotifyOfWait, if not nil, gets a message when a start has to wait for another node, or a stop for a mount
+	// or for a node that does not answer.
 	NotifyOfWait func(message string)
 }
 
@@ -132,7 +133,7 @@ func New(o Options) *Manager {
 		o.Observe = func(plan.Event) error { return nil }
 	}
 	if o.Find == nil {
-		o.Find = volume.FindAll
+		o.Find = operation.FindVolumes
 	}
 	m.log = silent.Or(m.log)
 	m.stack = stack.New(m.root, m.log)
@@ -150,6 +151,7 @@ func New(o Options) *Manager {
 		Progress:   o.Progress,
 		Find:       o.Find,
 		Starter:    o.Starter,
+		Notify:     o.NotifyOfWait,
 		TrustDisks: o.TrustDisks,
 		Wait:       cmp.Or(o.Wait, LockWait),
 		Log:        m.log,

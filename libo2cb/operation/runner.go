@@ -52,8 +52,8 @@ type Starter interface {
 	) ([]heartbeat.Result, error)
 }
 
-// Runner changes the kernel's cluster of one system. All fields except Starter, Progress and NodeCache are
-// required.
+// Runner changes the kernel's cluster of one system. All fields except Starter, Notify, Progress and NodeCache
+// are required.
 type Runner struct {
 	Root   string // the root of the system, usually "/"
 	Config string // the configuration file, which a commit changes
@@ -65,8 +65,10 @@ type Runner struct {
 	Progress func([]heartbeat.Progress)
 	// Find finds volumes by UUID.
 	Find func(ctx context.Context, root string, uuids []string) ([]*volume.Volume, error)
-	// Starter starts regions. If it is nil, this process does.
+	// Starter starts regions. If it is nil, a child process does.
 	Starter Starter
+	// Notify gets a message when the child process waits for another node. If it is nil, Log gets a warning.
+	Notify func(message string)
 	// TrustDisks starts regions even if a disk seems to belong to another cluster or program.
 	TrustDisks bool
 	// Wait is how long to wait for changes by other processes.

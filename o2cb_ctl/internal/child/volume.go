@@ -227,16 +227,13 @@ func FindSource(ctx context.Context, source string) (*volume.Volume, error) {
 	return nil, fmt.Errorf("no disk that answers has a volume with %s; o2cb_ctl volume shows the volumes of this machine", source)
 }
 
-const findVolumes = "o2cb_ctl find-volumes"
-
-func init() { register(findVolumes, volume.FindAll) }
-
-// FindVolumes is [volume.FindAll] in a child process.
-func FindVolumes(ctx context.Context, root string, uuids []string) ([]*volume.Volume, error) {
-	if len(uuids) == 0 {
-		return nil, nil
+// Responding returns a target in the form that the methods of a Manager take. If the target is a device, Responding
+// fails unless the device responds.
+func Responding(ctx context.Context, target libo2cb.Target) (string, error) {
+	if target.Device == "" {
+		return target.Region, nil
 	}
-	return ask[[]*volume.Volume](ctx, "look for volumes", findVolumes, root, uuids)
+	return target.String(), CheckResponds(ctx, target.Device)
 }
 
 // RegionOn returns the name of the region of a target. If the target is a device, RegionOn first checks that it

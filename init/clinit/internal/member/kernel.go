@@ -78,7 +78,13 @@ func (*realKernel) startHeartbeat(ctx context.Context, device string) error {
 	if err != nil {
 		return err
 	}
-	_, err = libo2cb.New(libo2cb.Options{}).StartHeartbeat(ctx, path, nil)
+	// This only adds a user to a running region, and is repeated after a failure. With a child process for each attempt,
+	// a hung disk would collect processes.
+	keeper, err := libo2cb.New(libo2cb.Options{}).Keeper()
+	if err != nil {
+		return err
+	}
+	_, err = libo2cb.New(libo2cb.Options{Starter: keeper}).StartHeartbeat(ctx, path, nil)
 	return err
 }
 

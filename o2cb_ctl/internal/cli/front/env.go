@@ -115,8 +115,6 @@ func (env *Env) Options(permissive bool) libo2cb.Options {
 		Permissive: permissive,
 		Observe:    env.changed.observe,
 		Progress:   NewProgress(env.Std.Err, "").showRegions,
-		Find:       child.FindVolumes,
-		Starter:    child.Starter{Root: env.Root, Notify: env.notify},
 		TrustDisks: env.trust,
 		Wait:       env.Timeout.Duration,
 	}

@@ -22,8 +22,8 @@ import (
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/conf"
 	"github.com/o2cb-go/o2cb/libo2cb/kernelfault"
+	"github.com/o2cb-go/o2cb/libo2cb/operation"
 	file "github.com/o2cb-go/o2cb/libo2cb/settings"
-	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/child"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/cli/front"
 )
@@ -120,7 +120,7 @@ func noCluster(name string, f *conf.File, findings conf.Findings) conf.Findings 
 // heartbeat regions. It returns the number of warnings.
 func warnOfDisks(ctx context.Context, w io.Writer, f *conf.File) (warnings int) {
 	for _, c := range f.Clusters() {
-		if _, err := child.FindVolumes(ctx, "/", cluster.RegionNames(c.Regions)); err != nil {
+		if _, err := operation.FindVolumes(ctx, "/", cluster.RegionNames(c.Regions)); err != nil {
 			fmt.Fprintf(w, "o2cb_ctl: warning: the heartbeat of cluster %s cannot start here: %s\n",
 				c.Name, cli.Visible(err.Error()))
 			warnings++

@@ -119,6 +119,9 @@ func (o *o2cb) changeRegions(
 	if err != nil {
 		return err
 	}
+	if len(report.Started) > 0 {
+		_ = child.StartFence(ctx, o.Root) // status and doctor report a service that does not run
+	}
 	for _, region := range report.Started {
 		o.say("Started heartbeat region '%s'", region)
 	}

@@ -34,7 +34,7 @@ type machine struct {
 	checkHeartbeat func(ctx context.Context, root, device string) error
 
 	startAheadJob     func(mountPID int, folder string)
-	newManager        func(device string, notify func(message string)) heartbeatManager
+	newManager        func(notify func(message string)) heartbeatManager
 	registerKey       func(ctx context.Context, device string) error
 	startFenceService func(ctx context.Context, root string, stderr io.Writer)
 	fenceDeadNodes    func(ctx context.Context, device string, tell func(news string)) error
@@ -66,12 +66,8 @@ func thisMachine() machine {
 	}
 }
 
-// newManager returns a manager that starts heartbeats in a child process. The device must have just answered a read.
-func newManager(device string, notify func(message string)) heartbeatManager {
-	return libo2cb.New(libo2cb.Options{
-		Starter: child.Starter{Root: "/", Notify: notify, Responded: device},
-		Wait:    daemon.MountTimeout("/"),
-	})
+func newManager(notify func(message string)) heartbeatManager {
+	return libo2cb.New(libo2cb.Options{NotifyOfWait: notify, Wait: daemon.MountTimeout("/")})
 }
 
 // readVolume reads the superblock in another process, because the disk may hang.

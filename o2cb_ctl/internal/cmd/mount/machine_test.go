@@ -96,7 +96,7 @@ func (f *fakeMachine) machine() machine {
 		checkNoCopy:       func(context.Context, string, string, []string, *volume.Volume) error { return f.step("copies") },
 		checkHeartbeat:    func(context.Context, string, string) error { return f.step("check") },
 		startAheadJob:     func(int, string) { _ = f.step("ahead") },
-		newManager:        func(string, func(string)) heartbeatManager { return f },
+		newManager:        func(func(string)) heartbeatManager { return f },
 		registerKey:       func(context.Context, string) error { return f.step("key") },
 		startFenceService: func(context.Context, string, io.Writer) { _ = f.step("service") },
 		fenceDeadNodes:    func(context.Context, string, func(string)) error { return f.step("fence") },
@@ -303,7 +303,7 @@ func TestMountAwaitsHandOver(t *testing.T) {
 
 func TestHoldHeartbeat(t *testing.T) {
 	const (
-		held     = "read copies start* release*"
+		held     = "read copies start* service* release*"
 		lifetime = time.Second // of mount(8)
 	)
 	mountVolume := func(f *fakeMachine) { fixture.Must(t, os.MkdirAll(filepath.Join(f.root, "sys/fs/ocfs2/sdb"), 0o755)) }
