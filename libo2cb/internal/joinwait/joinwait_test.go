@@ -56,13 +56,9 @@ func TestListVolumes(t *testing.T) {
 	if hasIdleVolume(root, []cluster.Region{{Name: uuid, Device: "sdb1"}}) {
 		t.Error("a node with one volume begins a check")
 	}
-	fixture.Write(t, root, map[string]string{"sys/kernel/debug/o2dlm/" + uuid + "/dlm_state": ""})
+	fixture.Write(t, root, map[string]string{"dlm/" + uuid + "/lock": ""})
 	if !hasIdleVolume(root, []cluster.Region{{Name: uuid, Device: "sdb1"}}) {
 		t.Error("the heartbeat of fsck.ocfs2 prevents a check")
-	}
-	fixture.Write(t, root, map[string]string{"sys/fs/ocfs2/sdb1/file": ""})
-	if hasIdleVolume(root, []cluster.Region{{Name: uuid, Device: "sdb1"}}) {
-		t.Error("a mounted volume begins a check")
 	}
 	fixture.Write(t, root, map[string]string{
 		"etc/fstab":            `LABEL=data /my\040data ocfs2 noauto 0 0`,

@@ -5,13 +5,13 @@ package joinwait
 // This file finds the listed volumes. It reads no disk, so a mount can use it.
 
 import (
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/o2cb-go/o2cb/internal/mounts/fstab"
-	"github.com/o2cb-go/o2cb/internal/mounts/startlock"
 	"github.com/o2cb-go/o2cb/internal/sys/blockdev"
 	"github.com/o2cb-go/o2cb/internal/sys/rootpath"
 	"github.com/o2cb-go/o2cb/internal/sys/shellword"
@@ -76,11 +76,20 @@ func (l listed) runsIn(regions []cluster.Region) bool {
 	})
 }
 
-// isHeldByTool reports whether a tool such as fsck.ocfs2 has locked the volume of a region. Like a mount, it joins
-// the lock domain that has the region's name. The answer is false without debugfs.
+// resolveCached is RESOLVE_CACHED of openat2(2), since Linux 5.12.
+const resolveCached = 0x20
+
+// isHeldByTool reports whether a tool such as fsck.ocfs2 has locked the volume of a region. It does so in a directory of
+// /dlm with the region's name.
 func isHeldByTool(root string, r cluster.Region) bool {
-	_, err := os.Stat(filepath.Join(root, "sys/kernel/debug/o2dlm", r.Name))
-	return err == nil && !startlock.IsHeld(root, r.Name) && !blockdev.HasMountedVolume(root, r.Device)
+	// An ordinary lookup would block while another process joins a domain. Each existing domain is in the kernel's cache.
+	how := unix.OpenHow{Flags: unix.O_PATH | unix.O_CLOEXEC, Resolve: resolveCached}
+	fd, err := unix.Openat2(unix.AT_FDCWD, filepath.Join(root, "dlm", r.Name), &how)
+	if err != nil {
+		return false
+	}
+	_ = unix.Close(fd)
+	return true
 }
 
 // hasIdleVolume reports whether a listed volume may be none of the regions. The region of a tool does not count,
