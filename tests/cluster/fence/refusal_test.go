@@ -32,7 +32,7 @@ func TestDiskRefusesFence(t *testing.T) {
 	s.run(s.server, "mount --bind /var/lib/clnbd /var/lib/clnbd; mount -o remount,bind,ro /var/lib/clnbd")
 	s.b.PowerOff()
 	rig.Await(s, s.a, "db runs on node0", dbRuns, explain)
-	s.expect(s.a, 0, "clstat --why web || true", "waits until no dead node can write")
+	s.expect(s.a, 0, "clstat --why web || true", "waits until no dead node can write", "the server cannot store the keys")
 	const advice = "o2cb_ctl fence --confirm-off node1"
 	rig.Await(s, s.a, "clstat names the failure", "clstat --why web | grep '"+advice+"'", explain)
 	s.expect(s.a, 2, "clstat", "WAITING", "is not fenced")
