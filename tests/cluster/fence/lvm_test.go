@@ -134,4 +134,8 @@ func TestLVMOnMultipath(t *testing.T) {
 	}
 	s.expectKeys(s.a, "/dev/sda", "reserved [0 0 1 1]")
 	s.each(s.both, "echo text >/srv/$(hostname); sync /srv/$(hostname); umount /srv")
+	s.awaitKeys(s.a, "/dev/sda", "open [0 0 1 1]")
+	s.run(s.b, "mount -t ocfs2 /dev/mapper/vg-lv /srv")
+	s.expectKeys(s.a, "/dev/sda", "reserved [0 0 1 1]")
+	s.run(s.b, "umount /srv")
 }

@@ -75,3 +75,18 @@ func TestChangedLogicalVolumes(t *testing.T) {
 		})
 	}
 }
+
+func TestReleaseOnLVM(t *testing.T) {
+	for want, risk := range map[string]error{"[0 1 2]": nil, "reserved [0 1 2]": reservation.ErrHiddenVolumes} {
+		play(t, want, func(t *testing.T, m *machine) {
+			fixture.Write(t, m.self.Root, map[string]string{"sys/class/block/sda/dm/uuid": "LVM-1"})
+			m.configure("O2CB_STORAGE_FENCING=true")
+			m.register(m.sda)
+			m.sda.risk = risk
+			v := &diskView{Machine: m.self, disk: m.sda.disk(), cluster: m.cluster, facts: facts{own: key(firstKey(me))}}
+			_, err := v.release(t.Context())
+			checkError(t, err, "")
+			m.sda.expect(t, want)
+		})
+	}
+}
