@@ -11,8 +11,26 @@ import (
 	"github.com/o2cb-go/o2cb/tests/harness/rig"
 )
 
-// keepsSettings reinstalls, reconfigures and purges ocfs2-tools, which rewrites or deletes /etc/default/o2cb. Our lines
-// return to that file, and are in effect while they are missing.
+// TestPurgeKeepsSettings: a node still starts its cluster after ocfs2-tools was purged and installed again.
+func TestPurgeKeepsSettings(t *testing.T) {
+	c := lab.Start(t, lab.Nodes(1), lab.BootLimit(patience), lab.RunLimit(patience))
+	n := c.Node(0)
+	prepare(t, n)
+	install(t, n, rig.Deb(t))
+	rig.Configure(c)
+
+	dpkg(n, "--purge", "ocfs2-tools")
+	if got := string(n.Pull("/etc/default/o2cb")); got != settings {
+		t.Errorf("after the purge, the settings are:\n%s", got)
+	}
+	n.MustShell("echo O2CB_FENCE_AFTER=never >>/etc/default/o2cb")
+	install(t, n, rig.DebianDeb(t, "ocfs2-tools"))
+	n.MustShell("o2cb_ctl service is-enabled")
+	n.MustShell("test $(grep -cx -e O2CB_BOOTCLUSTER=" + rig.Name + " -e O2CB_FENCE_AFTER=never /etc/default/o2cb) = 2")
+}
+
+// keepsSettings reinstalls and reconfigures ocfs2-tools, whose postinst rewrites /etc/default/o2cb. Our lines return to
+// that file, and are in effect while they are missing.
 func keepsSettings(t *testing.T, n *lab.Node) {
 	const (
 		line  = "O2CB_FENCE_AFTER=never"
@@ -36,13 +54,7 @@ func keepsSettings(t *testing.T, n *lab.Node) {
 	// dpkg-reconfigure runs no hook. Its answers take effect, and a line that was just added by hand stays.
 	n.MustShell(`echo O2CB_STORAGE_FENCING=false >>/etc/default/o2cb
 		printf 'yes\nweb\n91\n30000\n2000\n2000\n' | dpkg-reconfigure --frontend teletype ocfs2-tools`)
-	const both = "test $(grep -cx -e " + line + " -e O2CB_STORAGE_FENCING=false -e O2CB_HEARTBEAT_THRESHOLD=91 /etc/default/o2cb) = 3"
-	n.MustShell(both)
-
-	dpkg(n, "--purge", "ocfs2-tools")
-	n.MustShell(both)
-	install(t, n, deb)
-	n.MustShell(both + " && o2cb_ctl service is-enabled")
+	n.MustShell("test $(grep -cx -e " + line + " -e O2CB_STORAGE_FENCING=false -e O2CB_HEARTBEAT_THRESHOLD=91 /etc/default/o2cb) = 3")
 	n.WriteFile("/etc/default/o2cb", []byte(settings+line+"\n"), 0o644)
 
 	// A fatal error of dpkg skips the hook, and so leaves the copy.
