@@ -43,12 +43,16 @@ func TestRestartPolicy(t *testing.T) {
 		command, setting string
 		warnings         int
 	}{
-		{up + clustered, "restart: always", 1},
-		{"docker-compose --file='FILE' up" + clustered, `restart: "unless-stopped"`, 1},
+		{up + clustered, "restart: always", 0},
+		{"docker run --restart always --name web nginx" + clustered, "", 0},
+		{"docker run --restart always --name $NAME nginx" + clustered, "", 1},
+		{"docker -H /other.sock run --restart always --name web nginx" + clustered, "", 1},
+		{up + " web" + clustered, "restart: always", 1},
+		{"runuser -u shop -- docker-compose --file='FILE' up" + clustered, `restart: "unless-stopped"`, 1},
 		{"docker run --restart=on-failure:3 nginx" + clustered, "", 1},
-		{up + clustered, `restart: "no"`, 0},
-		{up + clustered, "# restart: always", 0},
-		{up, "restart: always", 0},
+		{up + " web" + clustered, `restart: "no"`, 0},
+		{up + " web" + clustered, "# restart: always", 0},
+		{up + " web", "restart: always", 0},
 		{"docker compose -f FILE down" + clustered, "restart: always", 0},
 		{"docker compose -f FILE.missing up" + clustered, "restart: always", 0},
 		{"docker run --restart no nginx" + clustered, "", 0},
@@ -78,7 +82,7 @@ func TestAgentActive(t *testing.T) {
 	}
 }
 
-// TestAuditOfContainers: the daemon's audit, whose warnings lower the health, finds a restart policy.
+// TestAuditOfContainers: the daemon's audit, whose warnings lower the health, finds a restart policy that stays.
 func TestAuditOfContainers(t *testing.T) {
 	const table = "web:a:run,:respawn:docker run --restart=always nginx\n:::cluster:web\n"
 	found := standby.Check(t.Context(), standby.Request{Text: table, Audit: true}).Warnings

@@ -3,9 +3,11 @@
 package clinit
 
 import (
+	"reflect"
 	"strings"
 	"testing"
 
+	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
 	"github.com/o2cb-go/o2cb/internal/message/problemcode"
 )
 
@@ -32,5 +34,15 @@ func TestLocalDataHealth(t *testing.T) {
 			!strings.Contains(all[0].Text, line) || g.Summary() != "running" {
 			t.Errorf("the group is %s, with %+v", g.Summary(), all)
 		}
+	}
+}
+
+// What is known about local data outlives a restart of all nodes.
+func TestLocalDataIsSaved(t *testing.T) {
+	d := newDaemon(Config{Dir: t.TempDir()})
+	want := map[string]member.LocalData{"db": {Origin: "alpha"}, "shop": {Origin: "beta", Folders: []string{"/var/lib/my shop"}}}
+	d.saveLocalData(want)
+	if got := newDaemon(Config{Dir: d.Dir}).loadLocalData(); !reflect.DeepEqual(got, want) {
+		t.Errorf("got %v", got)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/engine"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
 	"github.com/o2cb-go/o2cb/internal/sys/control"
 )
 
@@ -122,6 +124,7 @@ func (d *daemon) setUpEngine(saved *state) error {
 		Log:        d.Log,
 		Private:    d.private,
 		Timers:     d.member,
+		Policies:   filepath.Join(d.persistentDir, "restart-policies"),
 		RecordLost: saved.phase() == phaseLost,
 	}
 	host, err := engine.OpenHost(hostOptions, saved.Record)
@@ -156,13 +159,44 @@ func (d *daemon) boot() {
 			local = append(local, name)
 		}
 	}
-	clashes := d.member.FindClashes(d.ctx, local, len(d.table.Cluster) > 0)
-	for _, name := range local {
-		// Another node has a cluster group of this name. A start here could run that service twice.
-		if slices.Contains(clashes, name) {
+	clashes, unchecked := d.member.FindClashes(d.ctx, local, len(d.table.Cluster) > 0)
+	d.bootChecked(local, clashes, unchecked)
+}
+
+// bootChecked starts those of some local groups that have passed member.FindClashes. It repeats that check in the
+// background for the unchecked ones.
+func (d *daemon) bootChecked(names, clashes, unchecked []string) {
+	d.unchecked = nil
+	d.dirty = true
+	for _, name := range names {
+		g, known := d.engine.Group(name)
+		_, inCluster := d.placement.Group(name)
+		switch {
+		case !known || inCluster || g.Wanted != "" || d.table.Boot[name] == "":
+			// A command or a new table has decided about the group during the check.
+		case slices.Contains(clashes, name):
+			// Another node has a cluster group of this name. A start here could run that service twice.
 			d.Log.Error(d.placement.ClashError(name))
-			continue
+		case slices.Contains(unchecked, name):
+			d.unchecked = append(d.unchecked, name)
+		default:
+			d.engine.RequestLevel(name, d.table.Boot[name])
 		}
-		d.engine.RequestLevel(name, d.table.Boot[name])
 	}
+	if waiting := d.unchecked; waiting != nil {
+		d.background.Go(func() {
+			clashes, unchecked := d.member.FindClashes(d.ctx, waiting, true)
+			d.post(func() {
+				if !d.halting {
+					d.bootChecked(waiting, clashes, unchecked)
+				}
+			})
+		})
+	}
+}
+
+// uncheckedNotice explains why a local group does not start while member.FindClashes gets no answer.
+func (d *daemon) uncheckedNotice(name string) string {
+	return fmt.Sprintf("it was a cluster group, and the cluster does not answer whether another node still runs it; "+
+		"if none does, remove %s", member.StoredFile(d.persistentDir, name))
 }

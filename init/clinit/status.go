@@ -159,6 +159,7 @@ type GroupReport struct {
 	Addresses []string `json:"addresses,omitempty"` // the addresses that move with the group
 
 	LocalData *LocalData `json:"localData,omitempty"` // set only on the group's node
+	DirectIO  bool       `json:"directIO,omitempty"`  // its MariaDB or MySQL uses direct I/O on a volume; set only on the group's node
 
 	Frozen  bool           `json:"frozen,omitempty"`  // the group runs on this node, and is frozen
 	Nowhere bool           `json:"nowhere,omitempty"` // the group should run, but no cluster node owns it

@@ -270,3 +270,28 @@ func TestConfirmation(t *testing.T) {
 		t.Errorf("another group has only %q left", left)
 	}
 }
+
+func TestDirectIO(t *testing.T) {
+	const direct = syscall.O_RDWR | syscall.O_DIRECT
+	table := parse(t, "db:a::respawn:unit:db.service\ndb:b::ocf:heartbeat:mysql datadir=/srv/data/a\n")
+	for name, c := range map[string]struct {
+		program, cgroup, argument string
+		flags, mount              int
+		want                      bool
+	}{
+		"a unit":          {"mariadbd", "/system.slice/db.service", "", direct, volume, true},
+		"the agent":       {"mysqld", "/user.slice/session-1.scope", "--datadir=/srv/data/a", direct, volume, true},
+		"a container":     {"mariadbd", "/system.slice/docker-1f2e.scope", "", direct, volume, true},
+		"another server":  {"mariadbd", "/system.slice/own.service", "--datadir=/srv/data/b", direct, volume, false},
+		"buffered":        {"mariadbd", "/system.slice/db.service", "", syscall.O_RDWR, volume, false},
+		"a local disk":    {"mariadbd", "/system.slice/db.service", "", direct, rootDisk, false},
+		"another program": {"dd", "/system.slice/db.service", "", direct, volume, false},
+	} {
+		m := newMachine(t)
+		m.open(openFile{cgroup: c.cgroup, path: "/srv/data/a/ibdata1", fd: 3, flags: c.flags, mount: c.mount})
+		fixture.Write(t, m.root, map[string]string{"proc/100/comm": c.program + "\n", "proc/100/cmdline": c.program + "\x00" + c.argument + "\x00"})
+		if got := m.finder().DirectIO(t.Context(), table, []string{"db"}, map[string]string{"1f2e": "db"}); (len(got) == 1) != c.want {
+			t.Errorf("%s: got %q", name, got)
+		}
+	}
+}

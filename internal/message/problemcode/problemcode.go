@@ -33,18 +33,20 @@ const (
 // Problems of clinit, the service manager, and of its groups. A group is a set of services that runs on one node,
 // and a line is one entry of a group in clinit's table.
 const (
-	NotJoined        = "not-joined"   // this node's clinit is not in the cluster
-	GroupUnread      = "group-unread" // it has not read the group's state yet
-	GroupChanging    = "group-changing"
-	GroupFailedThere = "group-failed-there"
-	GroupNowhere     = "group-nowhere"
-	GroupStray       = "group-stray"      // a part of it is on a node that does not own it
-	GroupMaintained  = "group-maintained" // it is frozen, and its unit was stopped by hand
-	UnknownLevel     = "unknown-level"
-	CheckPending     = "check-pending"
-	LineRunning      = "line-running" // the group waits for the end of a line
-	LocalData        = "local-data"
-	SystemdMissing   = "systemd-missing"
+	NotJoined          = "not-joined"   // this node's clinit is not in the cluster
+	GroupUnread        = "group-unread" // it has not read the group's state yet
+	GroupChanging      = "group-changing"
+	GroupFailedThere   = "group-failed-there"
+	GroupNowhere       = "group-nowhere"
+	GroupStray         = "group-stray"      // a part of it is on a node that does not own it
+	GroupMaintained    = "group-maintained" // it is frozen, and its unit was stopped by hand
+	UnknownLevel       = "unknown-level"
+	CheckPending       = "check-pending"
+	LineRunning        = "line-running" // the group waits for the end of a line
+	LocalData          = "local-data"
+	DirectWrites       = "direct-writes"
+	StandbyCheckFailed = "standby-check-failed"
+	SystemdMissing     = "systemd-missing"
 	// Unclassified is the code of a problem that clinit has reported without one.
 	Unclassified = "unclassified"
 )

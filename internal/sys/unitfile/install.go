@@ -51,15 +51,15 @@ func (u Unit) Triggers() []string {
 	}
 	slices.Sort(candidates)
 	return slices.DeleteFunc(slices.Compact(candidates), func(name string) bool {
-		return !slices.Contains(triggerTypes(), filepath.Ext(name)) || Read(u.root, name).activates() != u.Name
+		return !slices.Contains(triggerTypes(), filepath.Ext(name)) || Read(u.root, name).Activates() != u.Name
 	})
 }
 
 func triggerTypes() []string { return []string{".socket", ".timer", ".path"} }
 
-// activates returns the one unit that a trigger starts. It returns "" for a missing trigger, and for a socket that
+// Activates returns the one unit that a trigger starts. It returns "" for a missing trigger, and for a socket that
 // starts an instance for each connection.
-func (u Unit) activates() string {
+func (u Unit) Activates() string {
 	if !u.exists() || u.IsTrue("Socket.Accept") {
 		return ""
 	}
@@ -82,4 +82,18 @@ func (u Unit) Companions() []string {
 		}
 		return !companion.exists() || companion.Static()
 	})
+}
+
+// PulledIn returns the units that this one wants or requires, by a setting or by a link.
+func (u Unit) PulledIn() []string {
+	names := u.names("Unit.Wants", "Unit.Requires", "Unit.BindsTo")
+	for _, dir := range searchPath() {
+		for _, suffix := range []string{".wants", ".requires"} {
+			entries, _ := os.ReadDir(filepath.Join(u.root, dir, u.Name+suffix)) // most units have none
+			for _, e := range entries {
+				names = append(names, e.Name())
+			}
+		}
+	}
+	return names
 }

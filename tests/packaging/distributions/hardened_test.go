@@ -84,7 +84,7 @@ func TestUnusualUnits(t *testing.T) {
 		}
 
 		// One line names the job, and the other the timer.
-		expect("clinit add jobs --unit bill --unit report.timer --prefer alpha", "override Persistent= of bill.timer", true)
+		alpha.MustShell(strictUmask + "clinit add jobs --unit bill --unit report.timer --prefer alpha")
 		for i, node := range []string{"alpha", "beta", "alpha"} {
 			if i > 0 {
 				alpha.MustRun("clinit", "--wait", "move", "jobs", node)

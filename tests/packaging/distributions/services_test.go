@@ -4,6 +4,8 @@ package distributions
 
 import (
 	"os"
+	"os/exec"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"syscall"
@@ -98,23 +100,25 @@ func TestServices(t *testing.T) {
 			there.MustShell(running)
 			switch s.group {
 			case "mariadb":
-				checkBuffered(t, there)
+				checkBuffered(t, there, here)
 			case "shop":
-				there.MustShell(`! clinit check | grep 'restart policy' && echo '    restart: always' >>/srv/data/shop/compose.yml &&
-					clinit check | grep 'restart policy' && sed -i '$d' /srv/data/shop/compose.yml`)
+				testRestartPolicy(t, there, here)
 				testDockerVolume(t, there)
 			}
 		})
 	}
 	t.Run("local data", func(t *testing.T) { testLocalData(t, alpha, beta) })
 	t.Run("twins", func(t *testing.T) { testShortTwins(t, c) })
+	if rig.Soaking() { // it cuts the power, so it comes last
+		t.Run("persistent timers", func(t *testing.T) { testPersistentTimers(t, alpha, beta) })
+	}
 }
 
 // checkBuffered checks that MariaDB has no file open with O_DIRECT, also after it has made a new redo log on the volume.
-// The administrator's own MYSQLD_OPTS still apply. A unit that ignores that variable has such a file, and doctor reports it.
-func checkBuffered(t *testing.T, n *lab.Node) {
+// The administrator's own MYSQLD_OPTS still apply. It then starts the server in each other way. n runs the group.
+func checkBuffered(t *testing.T, n, standby *lab.Node) {
 	t.Helper()
-	expect := func(want string) {
+	expect := func(want bool) {
 		t.Helper()
 		files := n.MustShell(`cd /proc/$(pgrep -x mariadbd) && for fd in $(ls fd); do
 			flags=$(sed -n 's/^flags:\s*//p' fdinfo/$fd) || continue # the connection of a check has ended
@@ -128,25 +132,99 @@ func checkBuffered(t *testing.T, n *lab.Node) {
 				direct = append(direct, path)
 			}
 		}
-		if got := strings.Join(direct, " "); got != want {
-			t.Errorf("open with O_DIRECT: %q, want %q", got, want)
+		if (len(direct) > 0) != want {
+			t.Errorf("open with O_DIRECT: %q\n%s", direct, n.Shell("pgrep -ax mariadbd").Stdout)
 		}
-		report := n.Shell("o2cb_ctl doctor --no-peers").Stdout
-		if strings.Contains(report, "O_DIRECT") != (want != "") || !strings.Contains(report, want) {
-			t.Errorf("open with O_DIRECT: %q, but doctor says:\n%s", want, report)
+		if report := n.Shell("o2cb_ctl doctor --no-peers").Stdout; strings.Contains(report, "O_DIRECT") != want {
+			t.Errorf("open with O_DIRECT: %q, but doctor says:\n%s", direct, report)
 		}
 	}
 	const config, restart = " /etc/mysql/mariadb.conf.d/90-cluster.cnf", " && clinit --wait restart mariadb"
-	expect("")
+	expect(false)
 	n.MustShell("echo 'innodb_log_file_size = 128M' >>" + config + restart)
-	expect("")
+	expect(false)
 	const override = " >/etc/systemd/system/mariadb.service.d/own.conf && systemctl daemon-reload"
 	n.MustShell(`mkdir -p /etc/systemd/system/mariadb.service.d && echo MYSQLD_OPTS=--max-connections=77 >/etc/default/own &&
 		printf '[Service]\nEnvironmentFile=/etc/default/own\n'` + override + restart + " && mariadb -Ne 'select @@max_connections' | grep -x 77")
-	expect("")
+	expect(false)
 	n.MustShell("sed -i s/77/78/ /etc/default/own" + restart + " && mariadb -Ne 'select @@max_connections' | grep -x 78")
-	n.MustShell(`printf '[Service]\nExecStart=\nExecStart=/usr/sbin/mariadbd --innodb-flush-method=fsync\n'` + override + restart)
-	expect("/srv/data/mysql/ib_logfile0")
+
+	// From here on the administrator's files ask for direct I/O.
+	n.MustShell("printf 'innodb_flush_method = O_DIRECT\\ninnodb_log_file_buffering = OFF\\n' >>" + config)
+	startWith := func(command string) {
+		t.Helper()
+		n.MustShell(`printf '[Service]\nExecStart=\nExecStart=` + command + `\n'` + override + restart)
+	}
+	startWith("/usr/sbin/mariadbd") // like Ubuntu's MySQL
+	expect(false)
+
+	// A script that passes on no options, like SUSE's. No other server reads the unit's option file.
+	n.WriteFile("/usr/local/bin/helper", []byte("#!/bin/sh\nexec /usr/sbin/mariadbd --defaults-file=$1 --user=mysql\n"), 0o755)
+	startWith("/usr/local/bin/helper /etc/mysql/my.cnf")
+	expect(false)
+	n.MustShell("ls /etc/mysql/*/*clinit* && ! my_print_defaults --mysqld | grep fsync")
+
+	// With a file that includes no others, direct I/O stays on until the verdict's advice is followed.
+	n.MustShell("{ echo [mysqld]; my_print_defaults --mysqld | cut -c 3-; } >/etc/mysql/own.cnf")
+	startWith("/usr/local/bin/helper /etc/mysql/own.cnf")
+	expect(true)
+	booted.Await(t, standby, "! o2cb_ctl status --check >/tmp/verdict && grep 'uses direct I/O' /tmp/verdict")
+	n.MustShell(`o2cb_ctl status | grep -o 'loose_[a-z_]*=[A-Za-z]*' >>/etc/mysql/own.cnf` + restart)
+	expect(false)
+	booted.Await(t, standby, "o2cb_ctl status --check")
+	n.MustShell("clinit --wait stop mariadb && ! ls /etc/mysql/*/*clinit*")
+
+	// A command and the resource agent, each in a local group.
+	pushAgents(t, n)
+	n.MustShell("cp /etc/cltab /root/cltab && install -d -o mysql /run/mysqld /var/log/mysql")
+	for group, line := range map[string]string{
+		"command": "respawn:mariadbd --user=mysql 2>>/var/log/own.log",
+		"agent":   "ocf:heartbeat:mysql binary=/usr/bin/mariadbd-safe client_binary=mariadb datadir=/srv/data/mysql",
+	} {
+		n.MustShell("echo '" + group + ":db:run,:" + line + "' >>/etc/cltab && clinit && clinit --wait " + group + " run")
+		booted.Await(t, n, "mariadb-admin ping")
+		expect(false)
+		n.MustShell("clinit --wait " + group + " stop")
+	}
+	n.MustShell("cp /root/cltab /etc/cltab && clinit")
+}
+
+// pushAgents installs the resource agents, which the root of the test lacks.
+func pushAgents(t *testing.T, n *lab.Node) {
+	t.Helper()
+	archive := filepath.Join(t.TempDir(), "ocf.tar")
+	if out, err := exec.CommandContext(t.Context(), "tar", "-C", repo.Path(".cache/agents"), "-cf", archive, "usr/lib/ocf").CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	n.Push(archive, "/root/ocf.tar")
+	n.MustShell("tar -C / --no-same-owner -xf /root/ocf.tar")
+}
+
+// testRestartPolicy: the containers of a Compose project lose their policy on both nodes, and are still restarted after
+// a crash. n runs the group shop.
+func testRestartPolicy(t *testing.T, n, standby *lab.Node) {
+	t.Helper()
+	const policy = "docker inspect -f '{{.HostConfig.RestartPolicy.Name}} {{.State.Status}}' "
+	// No check watches the worker. The other project has the same file.
+	n.MustShell(`set -e; cd /srv/data/shop; cp compose.yml /root/plain.yml
+		printf '  worker:\n    image: nginx\n    restart: always\n    stop_grace_period: 1s\n    volumes: ["./html:/usr/share/nginx/html"]\n' >>compose.yml
+		docker compose -p test up -d worker; clinit --wait restart shop`)
+	booted.Await(t, n, policy+"shop-worker-1 | grep -x 'no running'")
+	n.MustShell("kill -KILL $(docker inspect -f '{{.State.Pid}}' shop-worker-1)")
+	booted.Await(t, n, "journalctl -u clinit | grep 'shop-worker-1 has exited' && "+policy+"shop-worker-1 | grep -x 'no running'")
+
+	// As if Docker had started it at boot.
+	standby.MustShell("docker compose -f /srv/data/shop/compose.yml up -d worker")
+	booted.Await(t, standby, policy+"shop-worker-1 | grep -x 'no exited'")
+	booted.Await(t, n, "o2cb_ctl status --check")
+
+	// A command that finds the project in its working directory.
+	n.MustShell(`sed -i 's|docker compose -f /srv/data/shop/compose.yml up|cd /srv/data/shop \&\& docker compose up|' /etc/cltab &&
+		clbuild --yes && clinit --wait restart shop && grep 'cd /srv/data/shop' /etc/cltab`)
+	booted.Await(t, n, policy+"shop-worker-1 | grep -x 'no running'")
+	n.MustShell(policy + `test-worker-1 | grep -x 'always running' && docker compose -p test down &&
+		sed -i 's|cd /srv/data/shop && docker compose up|docker compose -f /srv/data/shop/compose.yml up|' /etc/cltab && clbuild --yes &&
+		cp /root/plain.yml /srv/data/shop/compose.yml && clinit --wait restart shop`)
 }
 
 // chapter returns the blocks of a page below a heading.

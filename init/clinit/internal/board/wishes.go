@@ -103,7 +103,8 @@ func (w *Wishes) Unsaved() error {
 	return nil
 }
 
-func (w *Wishes) path(group string) string { return filepath.Join(w.Dir, "w."+group) }
+// Path returns the file with the copies of a wish.
+func (w *Wishes) Path(group string) string { return filepath.Join(w.Dir, "w."+group) }
 
 // The size limit of a copy on disk, and how long and how often Set checks that another node has a copy.
 const (
@@ -114,13 +115,13 @@ const (
 
 // load returns the copies on this node's disk, or the zero value if there is no file.
 func (w *Wishes) load(group string) (decide.Copies, error) {
-	src, err := textfile.Read(w.path(group), maxCopySize)
+	src, err := textfile.Read(w.Path(group), maxCopySize)
 	if err != nil || !src.There {
 		return decide.Copies{}, err
 	}
 	var c decide.Copies
 	if err := json.Unmarshal([]byte(src.Text), &c); err != nil {
-		return decide.Copies{}, fmt.Errorf("%s: %w", w.path(group), err)
+		return decide.Copies{}, fmt.Errorf("%s: %w", w.Path(group), err)
 	}
 	return c, nil
 }
@@ -139,12 +140,12 @@ func (w *Wishes) save(ctx context.Context, group string, c decide.Copies) error 
 	if err != nil {
 		return err
 	}
-	lock, err := textfile.Acquire(ctx, w.path(group))
+	lock, err := textfile.Acquire(ctx, w.Path(group))
 	if err != nil {
 		return err
 	}
 	defer lock.Release()
-	was, err := textfile.Read(w.path(group), maxCopySize)
+	was, err := textfile.Read(w.Path(group), maxCopySize)
 	if err != nil {
 		return err
 	}

@@ -10,7 +10,7 @@
 //   - The table is the file cltab(5). A group is a named set of its lines, each with a command, a unit or an address.
 //   - A level selects the lines of a group that run. A check is a line that regularly tests whether the group works.
 //   - A run is one execution of a line. Package group decides which runs to start and stop.
-//   - A resource is what a line leaves on the machine: a unit, an address or processes.
+//   - A resource is what a line leaves on the machine: a unit, an address, containers or processes.
 //   - A survey compares the resources on the machine with those that the groups should have.
 //   - A stray is a resource of a cluster group that is present although the group should not have it here. To evict a
 //     stray is to remove it.
@@ -65,6 +65,8 @@ type Engine struct {
 	cluster       map[string]bool         // the names of the cluster groups
 	lines         map[string][]cltab.Line // the table's lines by group
 	resourceLines map[string][]cltab.Line // the table's lines by Resource.Name
+	containers    map[string][]Resource   // by group, without their roles
+	restarting    map[string]bool         // the groups with a container that is being restarted
 	survey        survey
 	nfsVanished   map[string][]string  // see SetNFSVanished
 	evictedAt     map[string]time.Time // when strays were last removed
@@ -116,6 +118,7 @@ func New(o Options, m Machine, saved Record, table *cltab.Table) *Engine {
 		byName:       make(map[string]*group.Group),
 		pids:         make(map[uint64]int),
 		hiddenOutput: make(map[uint64]string),
+		restarting:   make(map[string]bool),
 		evictedAt:    make(map[string]time.Time),
 	}
 	e.survey = survey{next: o.Now(), acted: make(map[string]bool), evicting: make(map[string]bool)}
@@ -158,6 +161,7 @@ func (e *Engine) ApplyTable(table *cltab.Table) {
 		}
 	}
 	e.lines = lines
+	e.findContainers(table)
 	e.Survey()
 	for _, g := range e.groups {
 		g.Follow(lines[g.Name], now)

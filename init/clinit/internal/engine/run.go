@@ -46,6 +46,11 @@ func (e *Engine) Commit() {
 	acts := e.acts
 	e.acts = nil
 	for _, a := range acts {
+		// A stop line could miss a container that is just being restarted. It would then run on after its group has moved.
+		if e.restarting[a.group] && a.Run.Line.Mode != cltab.Check {
+			e.acts = append(e.acts, a)
+			continue
+		}
 		e.perform(a.group, a.Act)
 	}
 }
@@ -120,6 +125,7 @@ func (e events) Started(id process.ID, pid int) {
 				e.RecordDelay(now.Sub(r.Since))
 			}
 		}
+		e.surveyContainers(id, now)
 		g.Started(id.Number, now)
 	})
 }
@@ -145,6 +151,7 @@ func (e events) Ended(id process.ID, status int, left bool) {
 		} else if !check {
 			e.scheduleSurvey(now.Add(stragglerTime))
 		}
+		e.surveyContainers(id, now)
 		if why := g.Escapes(id.Number, status, left); why != "" {
 			e.Log.Warnf("%s: %s", id, why)
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/group"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/container"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/process"
 )
 
@@ -60,12 +61,13 @@ func (e *Engine) beginSurvey(now time.Time) {
 	for _, g := range e.groups {
 		for _, r := range g.Lasting() {
 			if now.Sub(r.Since) >= stragglerTime {
-				all = append(all, Resource{r.Line, idOf(g.Name, r)})
+				all = append(all, Resource{Line: r.Line, ID: idOf(g.Name, r)})
 			} else if r.Line.Own() == nil {
 				e.scheduleSurvey(r.Since.Add(stragglerTime))
 			}
 		}
 		all = append(all, e.misplaced(g)...)
+		all = append(all, slices.DeleteFunc(e.containersOf(g), isForbidden)...)
 		s.acted[g.Name] = s.evicting[g.Name]
 	}
 	if len(all) == 0 {
@@ -83,12 +85,19 @@ func (e *Engine) misplaced(g *group.Group) []Resource {
 	}
 	var all []Resource
 	for _, l := range g.Misplaced() {
-		if r := (Resource{l, process.ID{Group: g.Name, Tag: l.Tag}}); !e.usedByOther(r) {
+		if r := (Resource{Line: l, ID: process.ID{Group: g.Name, Tag: l.Tag}}); !e.usedByOther(r) {
+			all = append(all, r)
+		}
+	}
+	for _, r := range e.containersOf(g) {
+		if isForbidden(r) {
 			all = append(all, r)
 		}
 	}
 	return all
 }
+
+func isForbidden(r Resource) bool { return r.Containers.Role == container.Forbidden }
 
 // usedByOther reports whether another line has the same unit or address, and may run here.
 func (e *Engine) usedByOther(r Resource) bool {
@@ -119,7 +128,10 @@ func (e *Engine) endSurvey(all []Resource, found []Presence) {
 			strays[g.Name] = append(strays[g.Name], r)
 			continue
 		}
-		if found[i] == Unknown {
+		if found[i] == Crashed {
+			e.restartContainers(g, r)
+		}
+		if found[i] == Unknown || r.isContainer() {
 			continue
 		}
 		changed := g.Found(r.ID.Number, found[i] == Present)
@@ -165,7 +177,8 @@ func (e *Engine) currentStrays(g *group.Group) []Resource {
 		return nil
 	}
 	return slices.DeleteFunc(e.misplaced(g), func(r Resource) bool {
-		return !slices.ContainsFunc(e.survey.strays[g.Name], func(was Resource) bool { return was.Line.Same(r.Line) })
+		same := func(was Resource) bool { return was.Line.Same(r.Line) && was.Containers == r.Containers }
+		return !slices.ContainsFunc(e.survey.strays[g.Name], same)
 	})
 }
 

@@ -72,34 +72,39 @@ func isClusterGroup(ctx context.Context, domain *libo2dlm.Domain, name string) (
 //
 // To find out, it has to join the lock domain, and a node in a lock domain must not lose its heartbeat. So a node
 // without cluster groups checks only the names for which it has stored a desired state.
-func (m *Member) FindClashes(ctx context.Context, names []string, hasClusterGroups bool) []string {
+//
+// unchecked are the names with such a state, if the cluster has not answered in time. They must not start yet. The
+// other groups have never been cluster groups here, so a slow cluster does not hold them up.
+func (m *Member) FindClashes(ctx context.Context, names []string, hasClusterGroups bool) (clashes, unchecked []string) {
 	wishes := &board.Wishes{Dir: m.Dir}
+	known := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !wishes.Knows(name) })
 	if !hasClusterGroups {
-		names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !wishes.Knows(name) })
+		names = known
 	}
 	if len(names) == 0 {
-		return nil
+		return nil, nil
 	}
 	joinCtx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
 	domain, err := m.joinUnlessUnsafe(joinCtx)
-	if err != nil {
-		return nil
+	if err != nil && joinCtx.Err() != nil {
+		return nil, known
+	} else if err != nil {
+		return nil, nil // the cluster is offline on this node
 	}
 	defer domain.Close()
 	ctx, cancel = context.WithTimeout(ctx, callTimeout) // not the rest of the join's time: a late answer counts as a clash
 	defer cancel()
-	var found []string
 	for _, name := range names {
 		is, err := isClusterGroup(ctx, domain, name)
 		if err != nil {
 			m.Log.Warnf("group %s: cannot check whether a cluster group has the same name: %v", name, err)
 		}
 		if is {
-			found = append(found, name)
+			clashes = append(clashes, name)
 		}
 	}
-	return found
+	return clashes, nil
 }
 
 // startGrace is how long a local group may take to start after ReserveLocal.

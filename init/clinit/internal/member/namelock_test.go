@@ -139,7 +139,7 @@ func TestFindClashes(t *testing.T) {
 	expect := func(what string, hasClusterGroups bool, wantClashes, wantJoins int) {
 		t.Helper()
 		joins = 0
-		if got := a.FindClashes(t.Context(), []string{"web"}, hasClusterGroups); len(got) != wantClashes || joins != wantJoins {
+		if got, _ := a.FindClashes(t.Context(), []string{"web"}, hasClusterGroups); len(got) != wantClashes || joins != wantJoins {
 			t.Errorf("%s: %q after %d joins", what, got, joins)
 		}
 	}
@@ -147,4 +147,14 @@ func TestFindClashes(t *testing.T) {
 	expect("with cluster groups", true, 1, 1)
 	c.must(a.store.Propose(t.Context(), "web", "run"))
 	expect("with a stored state", false, 1, 1)
+
+	// A former cluster group waits for a cluster that does not answer. Other groups do not.
+	ctx, cancel := context.WithCancel(t.Context())
+	a.Join = func(context.Context) (*libo2dlm.Domain, error) {
+		cancel()
+		return nil, context.DeadlineExceeded
+	}
+	if _, unchecked := a.FindClashes(ctx, []string{"web", "cron"}, true); len(unchecked) != 1 || unchecked[0] != "web" {
+		t.Errorf("without an answer, %q are unchecked", unchecked)
+	}
 }

@@ -15,3 +15,6 @@ func StoredHalt(dir string) bool {
 	level, err := StoredLevel(dir, haltKey)
 	return err == nil && level == haltLevel
 }
+
+// StoredFile returns the file in dir that has the desired state of a group.
+func StoredFile(dir, group string) string { return (&board.Wishes{Dir: dir}).Path(group) }

@@ -28,6 +28,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/innodb"
 )
 
 // Root returns the directory of the agents and their libraries.
@@ -207,6 +208,12 @@ func Command(l cltab.Line, env []string) (argv, newEnv []string) {
 		if p.name == checkLevel {
 			env = append(env, p.name+"="+p.value)
 		}
+	}
+	if l.Agent() == innodb.Agent {
+		const name = parameterPrefix + "additional_parameters"
+		own := resource{env: env}.getenv(name)
+		env = slices.DeleteFunc(env, func(entry string) bool { return strings.HasPrefix(entry, name+"=") })
+		env = append(env, name+"="+strings.TrimSpace(own+" "+innodb.Options))
 	}
 	// The interval is at least 1 ms, because 0 would mark the monitor as a probe.
 	milliseconds := func(name string, d time.Duration) string { return fmt.Sprintf("%s=%d", name, d.Milliseconds()) }

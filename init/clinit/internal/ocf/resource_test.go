@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/innodb"
 	"github.com/o2cb-go/o2cb/internal/testutil/fixture"
 )
 
@@ -274,5 +275,14 @@ func TestAddressAwaitsLink(t *testing.T) {
 		if end.status.works() != c.starts || refused == c.starts {
 			t.Errorf("%+v: %v, with the output %q", c, end, out.String())
 		}
+	}
+}
+
+// The options against direct I/O come after the administrator's own, and so override them.
+func TestOptionsOfMySQL(t *testing.T) {
+	table, _ := cltab.Parse("cltab", ":::service:db\ndb:a::ocf:heartbeat:mysql additional_parameters=--port=1\n")
+	_, env := Command(table.Lines[slices.IndexFunc(table.Lines, func(l cltab.Line) bool { return l.Agent() != "" })], nil)
+	if got := (resource{env: env}).getenv("OCF_RESKEY_additional_parameters"); got != "--port=1 "+innodb.Options {
+		t.Errorf("got %q", got)
 	}
 }

@@ -49,7 +49,7 @@
 //   - One pass: reconcile.go, facts.go, ownership.go, repair.go and publish.go.
 //   - Which node asks first for a free group: form.go, coldstart.go and spread.go.
 //   - Whether a node could run a group: standby.go, obstacle.go, faults.go, mounts.go and localdown.go.
-//   - Commands: planned.go, move.go, refusal.go, restart.go, freeze.go and shutdown.go.
+//   - Commands: planned.go, move.go, refusal.go, localdata.go, restart.go, freeze.go and shutdown.go.
 //   - Relations between groups: order.go, blocked.go and colocation.go.
 //   - Guests: guest.go and migration.go.
 //   - What callers can ask: status.go, nodes.go and explain.go.

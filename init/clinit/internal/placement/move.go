@@ -101,6 +101,7 @@ func (p *Placement) destinations(name, named string) (all []destination) {
 //
 //   - that the table or a frozen colocated group forbids (checkMovable);
 //   - before this node has read the group's state and its holder;
+//   - that takes a group away from its local data (checkLocalData);
 //   - that stops a working service while the lock domain is split, or without any destination;
 //   - if there are destinations, and none is good enough for the move's risk. The error then lists their reasons.
 func (p *Placement) MayMove(name, node string) error {
@@ -111,14 +112,17 @@ func (p *Placement) MayMove(name, node string) error {
 	if view := p.view.Groups[name]; !view.Known || view.HolderUnknown {
 		return &UnreadyError{Reasons: []string{ErrNotSynced.Error()}, Unsure: true}
 	}
-	switch p.riskOfMove(name, node) {
-	case nothingMoves:
+	risk := p.riskOfMove(name, node)
+	if risk == nothingMoves {
 		return nil
-	case nothingToLose:
-		return p.mayTryMove(name, p.destinations(name, node))
-	default:
-		return p.mayStopForMove(name, p.destinations(name, node))
 	}
+	if refusal := p.checkLocalData(name, node); refusal != nil {
+		return refusal
+	}
+	if risk == nothingToLose {
+		return p.mayTryMove(name, p.destinations(name, node))
+	}
+	return p.mayStopForMove(name, p.destinations(name, node))
 }
 
 // mayTryMove judges a move with the risk nothingToLose.

@@ -37,12 +37,15 @@ func (p *Placement) isMoving(name string) bool {
 	return view.Target != "" && view.Target != view.Holder
 }
 
-// MayDrain refuses to drain a node while one of its groups is frozen or has nowhere to go. It also refuses if the
-// node is the last candidate for a group that is moving. drained are the nodes that are drained already. It returns
-// the groups that have to work after the drain: those that move, and those that stop meanwhile.
+// MayDrain refuses to drain a node while one of its groups is frozen, has local data or has nowhere to go. It also
+// refuses if the node is the last candidate for a group that is moving. drained are the nodes that are drained already.
+// It returns the groups that have to work after the drain: those that move, and those that stop meanwhile.
 func (p *Placement) MayDrain(node string, drained []string) (moving []string, err error) {
 	if why := p.WhyUnknown(); why != "" {
 		return nil, &UnreadyError{Reasons: []string{why}, Unsure: true}
+	}
+	if err := p.MayLeaveData(node); err != nil {
+		return nil, err
 	}
 	repeated := slices.Contains(drained, node)
 	othersDrained := slices.DeleteFunc(slices.Clone(drained), func(other string) bool { return other == node })

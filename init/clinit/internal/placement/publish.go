@@ -105,17 +105,19 @@ func (p *Placement) trackPublished(g *clusterGroup, here engine.Group) {
 // report returns what the other nodes need to know about this one.
 func (p *Placement) report() *member.Report {
 	report := &member.Report{
-		Obstacles: make(map[string]member.Obstacle),
-		Troubles:  p.troubles,
-		Failovers: make(map[string]member.Failover),
-		Volumes:   p.checks.Volumes,
-		Mounts:    p.checks.Mounts,
-		Homes:     make(map[string]string),
-		Unchecked: p.checks.Pending,
-		Frozen:    p.view.Frozen,
-		Sums:      p.checks.Sums,
-		RunIsFull: p.view.RunIsFull,
-		Links:     p.machine.LinkFaults != nil,
+		Obstacles:    make(map[string]member.Obstacle),
+		Troubles:     p.troubles,
+		Failovers:    make(map[string]member.Failover),
+		Volumes:      p.checks.Volumes,
+		Mounts:       p.checks.Mounts,
+		Homes:        make(map[string]string),
+		Unchecked:    p.checks.Pending,
+		Frozen:       p.view.Frozen,
+		Sums:         p.checks.Sums,
+		RunIsFull:    p.view.RunIsFull,
+		SharesStamps: true,
+		LocalData:    p.localData,
+		Links:        p.machine.LinkFaults != nil,
 	}
 	p.reportRestarts(report)
 	p.reportRefusals(report)

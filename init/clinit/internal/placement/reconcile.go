@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/internal/decide"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
 	"github.com/o2cb-go/o2cb/internal/message/logtext"
 )
 
@@ -71,6 +72,7 @@ func (p *Placement) reconcileGroup(name string) {
 	p.trackHome(name)
 	p.observe(name)
 	p.trackFailover(name)
+	p.trackOrigin(name)
 	p.trackFaults(name)
 	p.reviewSpared(name)
 
@@ -89,6 +91,7 @@ func (p *Placement) reconcileGroup(name string) {
 	}
 	if p.isObsolete(name) {
 		delete(p.groups, name)
+		p.storeLocalData(name, member.LocalData{})
 		p.Changed()
 		return
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/watch"
+	"github.com/o2cb-go/o2cb/internal/message/problemcode"
 )
 
 // A restart, a move or a failback stops a group before any node has decided to start it. If no node then did, the
@@ -184,11 +185,21 @@ func (p *Placement) singleRefusalOn(node, name string) member.Obstacle {
 func (p *Placement) failbackRefusal(name string) member.Obstacle {
 	g, view := p.groups[name], p.view.Groups[name]
 	pending := p.table.Policy(name).Failback && !view.Owned && g != nil && !g.Memory.FailbackDone
-	if !pending || !p.works(name) {
+	if !pending {
 		return member.Obstacle{}
 	}
-	// By the owner's table, groups may move along that this node's table lacks.
+	if refusal := p.checkLocalData(name, p.Node); refusal != nil {
+		return member.Obstacle{Found: refusal.Reasons[0], Fix: "on " + view.Holder + ", type clstat"}
+	}
+	if !p.works(name) {
+		return member.Obstacle{}
+	}
 	if report := p.view.Reports[view.Holder]; report != nil {
+		// Without the owner's mounts, this node could take the group to another volume than the one with its data.
+		if report.Unchecked || p.obstacleOn(view.Holder, name).Code == problemcode.StandbyCheckFailed {
+			return member.Obstacle{Found: view.Holder + " has not reported its volumes", Fix: "on " + view.Holder + ", type clinit check"}
+		}
+		// By the owner's table, groups may move along that this node's table lacks.
 		for _, other := range report.Colocated[name] {
 			if !p.tableAllows(other) {
 				return tableObstacle(p.Node, other)

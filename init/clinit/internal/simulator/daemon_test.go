@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/internal/engine"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/placement"
 )
 
@@ -86,7 +87,8 @@ func (d *daemon) newPlacement(was map[string]placement.Record, kept ...string) {
 	w, n := d.w, d.n
 	d.placement = placement.New(placement.Options{Node: n.name, Table: "cltab", PollInterval: time.Second, SteadyAfter: time.Second, Log: w.logger(n),
 		Engine: d.engine, Member: d.member, Now: w.time, Uptime: func() time.Duration { return w.now - n.upAt + time.Second },
-		Reset: func(why string) { d.resets = why }, Changed: d.change}, was)
+		Reset: func(why string) { d.resets = why }, Changed: d.change,
+		SavedLocalData: n.localData, SaveLocalData: func(all map[string]member.LocalData) { n.localData = all }}, was)
 	if d.halting {
 		d.placement.Shutdown(d.keeps, kept...)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/init/clinit/group"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/container"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/engine"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/process"
 )
@@ -73,6 +74,9 @@ type proc struct {
 func (m *machine) Forget(process.ID) {}
 func (m *machine) Cgroup() string    { return "/sys/fs/cgroup/clinit" }
 func (m *machine) Complete() bool    { return true }
+
+func (m *machine) Containers(cltab.Line) []container.Ref            { return nil }
+func (m *machine) RestartContainers(_ engine.Resource, done func()) { done() }
 
 func (m *machine) Perform(j engine.Job, events engine.Events) {
 	g := groupIndex(j.ID.Group)

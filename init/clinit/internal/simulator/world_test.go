@@ -61,7 +61,8 @@ type node struct {
 	clock         time.Duration // how wrong its clock is
 	disk          [numStates]decide.Copies
 	judge         witness.Judge
-	noHook        bool // libvirt lacks the hook
+	noHook        bool                        // libvirt lacks the hook
+	localData     map[string]member.LocalData // as saved on its disk
 
 	blockedAt time.Duration // since when its volume blocks; 0: it does not
 	freedAt   time.Duration // when the volume last blocked

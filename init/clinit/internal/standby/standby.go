@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package standby checks whether this node could run the cluster groups. Its checks start no service and change
-// nothing. They can block on a volume, so [Watcher] runs them in a child process.
+// Package standby checks whether this node could run the cluster groups. Its checks start no service.
+// They can block on a volume, so [Watcher] runs them in a child process.
 //
 // A standby is a node that could take a group over from its current node. An obstacle is the reason why a node could
 // not, such as a missing volume or program. The table is the file cltab(5), in which each group has lines with
@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
+	"github.com/o2cb-go/o2cb/internal/message/problemcode"
 	"github.com/o2cb-go/o2cb/internal/sys/procfs"
 	"github.com/o2cb-go/o2cb/internal/sys/reexec"
 )
@@ -92,13 +93,13 @@ func (w Watcher) Watch(ctx context.Context) {
 			if _, ok := w.Next(); !ok {
 				continue // the cause is the cluster, not this node
 			}
-			result.Obstacles = map[string]member.Obstacle{"": {Code: "standby-check-failed",
+			result.Obstacles = map[string]member.Obstacle{"": {Code: problemcode.StandbyCheckFailed,
 				Found: fmt.Sprintf("the checks on %s have failed: %v", r.Node, err),
 				Fix:   "on " + r.Node + ", type clinit check"}}
 		}
 		w.OnResult(r, result)
 		due = time.Now().Add(readyInterval)
-		if len(result.Obstacles)+len(result.Warnings) > 0 || r.Starting {
+		if len(result.Obstacles)+len(result.Warnings) > 0 || len(r.Starting) > 0 {
 			// Slow checks get a longer interval, so that they run about a twentieth of the time.
 			due = time.Now().Add(min(max(unreadyInterval, 20*time.Since(start)), readyInterval))
 		}

@@ -139,3 +139,9 @@ func walkServices(mount, slice string, found func(cgroup string)) {
 		}
 	}
 }
+
+// IsUp reports whether a unit has started and is not stopping. It waits for systemd, and is false after an error.
+func (m *Manager) IsUp(ctx context.Context, name string) bool {
+	s, err := m.fetchState(ctx, name)
+	return err == nil && s.up()
+}

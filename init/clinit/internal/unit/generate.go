@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/runfiles"
@@ -64,6 +65,9 @@ func generate(root string, table *cltab.Table, dir string) error {
 	for _, l := range table.Lines {
 		if l.Unit() != "" {
 			g.writeLine(l, slices.Contains(table.Cluster, l.Group))
+			for _, t := range persistentTimers(root, table, l) {
+				g.err = errors.Join(g.err, writeFile(filepath.Join(dir, t.dropInPath()), t.dropIn()))
+			}
 			daemon += "After=" + l.Unit() + "\n" // keeps systemd from forgetting the unit while it is stopped
 		}
 	}
@@ -110,10 +114,7 @@ func (g *generator) writeLine(l cltab.Line, moves bool) {
 	if hasType(u.Name, "service") && !mayRestart {
 		text += "[Service]\nRestart=no\n"
 	}
-	if moves && takesMariaDBOptions(u) {
-		text += mariaDBDropIn()
-	}
-	write(u, text)
+	write(u, text+innoDBDropIn(u))
 }
 
 // hasLine reports whether the table has a line for a unit.
@@ -133,11 +134,24 @@ func (g *generator) write(u unitfile.Unit, dropIn string) {
 }
 
 func writeDropIn(dir, name, text string) error {
-	at := filepath.Join(dir, name+".d")
-	if err := os.MkdirAll(at, 0o755); err != nil {
+	return writeFile(filepath.Join(dir, name+".d", dropInName), text)
+}
+
+func writeFile(path, text string) error {
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return err
 	}
-	return os.WriteFile(filepath.Join(at, dropInName), []byte(text), 0o644)
+	return os.WriteFile(path, []byte(text), 0o644)
+}
+
+// execWords quotes arguments for a setting such as ExecStartPre=, so that systemd expands nothing in them.
+func execWords(words ...string) string {
+	escape := strings.NewReplacer(`\`, `\\`, `"`, `\"`, "%", "%%", "$", "$$")
+	var quoted []string
+	for _, word := range words {
+		quoted = append(quoted, `"`+escape.Replace(word)+`"`)
+	}
+	return strings.Join(quoted, " ")
 }
 
 // ConditionDir contains a file for each unit that is currently allowed to run.

@@ -142,7 +142,7 @@ func (m *Manager) begin(r *run, start bool) {
 		var err error
 		for try := 0; start; try++ {
 			err = m.start(ctx, r)
-			start = errors.Is(err, context.DeadlineExceeded) && try < startRetries
+			start = errors.Is(err, context.DeadlineExceeded) && try < startRetries && !m.isStopping(r)
 		}
 		left := false // members of the unit may still run
 		if err == nil {
@@ -187,8 +187,8 @@ func (m *Manager) start(ctx context.Context, r *run) error {
 	if err := errors.Join(g.err, s.exists(), wrapperError(r.name, backing)); err != nil {
 		return err
 	}
-	if err := g.setStamps(r.name, m.stampsOf(r)); err != nil {
-		m.log.Warnf("a timer of %s may repeat its last run: %v", r.name, err)
+	if err := g.setStamps(ctx, r.name, m.stampsOf(r)); err != nil {
+		return err
 	}
 
 	// Test and create under one lock. Otherwise the condition file could appear after Stop has removed it, and the

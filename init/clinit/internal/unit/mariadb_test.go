@@ -10,26 +10,30 @@ import (
 	"testing"
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
+	"github.com/o2cb-go/o2cb/init/clinit/internal/innodb"
 	"github.com/o2cb-go/o2cb/internal/testutil/fixture"
 )
 
-func TestMariaDBDropIn(t *testing.T) {
-	root, dir := t.TempDir(), t.TempDir()
-	const server = "[Service]\nExecStart=/bin/sh -c \"set -f; \\\n exec /usr/sbin/mariadbd $MYSQLD_OPTS\"\n"
-	fixture.Write(t, root+"/usr/lib/systemd/system", map[string]string{
-		"mariadb.service":        server,
-		"mariadb@.service":       server,
-		"mysql-exporter.service": "[Service]\nExecStart=/usr/bin/exporter\n",
-	})
-	table, _ := cltab.Parse("cltab", ":::service:db\ndb:a::respawn:unit:mariadb.service\n"+
-		"db:b::respawn:unit:mysql-exporter.service\nlocal:a:1:respawn:unit:mariadb@own.service\n")
-	if err := generate(root, table, dir); err != nil {
-		t.Fatal(err)
-	}
-	for name, want := range map[string]bool{"mariadb": true, "mysql-exporter": false, "mariadb@own": false} {
-		text, err := os.ReadFile(filepath.Join(dir, name+".service.d", dropInName))
-		if err != nil || strings.Contains(string(text), bufferedInnoDB) != want {
-			t.Errorf("%s: %v\n%s", name, err, text)
+func TestInnoDBDropIn(t *testing.T) {
+	const variable, file = "EnvironmentFile=", "MYSQL_GROUP_SUFFIX=.clinit"
+	const arguments = "ExecStart=\nExecStart=/usr/sbin/mysqld --init-file=\"/a b\" " + innodb.Options + "\n"
+	for _, c := range []struct{ name, settings, want string }{
+		{"mariadb", "ExecStart=/bin/sh -c \"set -f; \\\n exec /usr/sbin/mariadbd $MYSQLD_OPTS\"", variable},
+		{"mysql", `ExecStart=/usr/sbin/mysqld --init-file="/a b"`, arguments},
+		{"shop", "ExecStart=/usr/libexec/mysql/mysql-systemd-helper start", file},
+		{"mariadb@shop", "ExecStart=/usr/local/bin/start-db", file},
+		{"mariadb", "Environment=MYSQL_GROUP_SUFFIX=.shop\nExecStart=/usr/local/bin/start-db", ""},
+		{"mysql-exporter", "ExecStart=/usr/bin/prometheus-mysqld-exporter", ""},
+	} {
+		for _, setting := range []string{":::service:db\n", ""} {
+			root, dir := t.TempDir(), t.TempDir()
+			fixture.Write(t, root+"/usr/lib/systemd/system", map[string]string{c.name + ".service": "[Service]\n" + c.settings + "\n"})
+			table, _ := cltab.Parse("cltab", setting+"db:a:run,:respawn:unit:"+c.name+".service\n")
+			fixture.Must(t, generate(root, table, dir))
+			text, err := os.ReadFile(filepath.Join(dir, c.name+".service.d", dropInName))
+			if err != nil || !strings.Contains(string(text), c.want) || strings.Contains(string(text), "innodb") != (c.want != "") {
+				t.Errorf("%s: %v, want %q in\n%s", c.settings, err, c.want, text)
+			}
 		}
 	}
 }
@@ -46,7 +50,7 @@ func TestAppendOptions(t *testing.T) {
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Fatalf("%v: %s", err, out)
 		}
-		if got, _ := os.ReadFile(file); string(got) != `MYSQLD_OPTS="`+want+" "+bufferedInnoDB+"\"\n" {
+		if got, _ := os.ReadFile(file); string(got) != `MYSQLD_OPTS="`+want+" "+innodb.Options+"\"\n" {
 			t.Errorf("%s became %s", own, got)
 		}
 	}

@@ -52,8 +52,9 @@ type state struct {
 	stopWhenUnneeded bool
 	system           bool // it is a part of the operating system
 
-	files   []string            // the programs that it starts, and the paths that it asserts
-	related map[string][]string // its dependencies, by property
+	files        []string            // the programs that it starts, and the paths that it asserts
+	sharedStamps []string            // those that it updates before it starts
+	related      map[string][]string // its dependencies, by property
 }
 
 // running reports whether systemd counts the unit as started, starting or stopping.
@@ -192,6 +193,8 @@ func stateOf(all map[string]any) state {
 		}
 	}
 	s.files = filesOf(all)
+	commands, _ := all["ExecStartPre"].([][]any)
+	s.sharedStamps = sharedStampsOf(commands)
 	specialUnit := slices.Contains(s.related["Documentation"], "man:systemd.special(7)") // such as systemd's targets
 	earlyBoot := !hasType(s.name, "target") && !flag("DefaultDependencies")
 	busActivated := text("BusName") != "" // the message bus starts it on demand

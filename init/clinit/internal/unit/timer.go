@@ -3,13 +3,17 @@
 package unit
 
 import (
+	"cmp"
+	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"time"
 
 	"github.com/o2cb-go/o2cb/internal/sys/lazy"
+	"github.com/o2cb-go/o2cb/internal/sys/patience"
 )
 
 // timerDropIn is for the calendar timers of cluster groups. A node knows only its own runs, so after a move systemd
@@ -72,18 +76,29 @@ func (st stamps) save(units []state) {
 	}
 }
 
-// next returns the stamp with which a timer has to start. It reports false if the timer keeps its stamp.
-func (st stamps) next(timer state, now time.Time) (time.Time, bool) {
+// next returns the stamp with which a timer has to start. It reports false if the timer keeps its stamp. shared is the
+// time of its shared stamps, or zero if it has none.
+func (st stamps) next(timer state, shared, now time.Time) (time.Time, bool) {
 	var lastRun, stopped time.Time
 	found := false
 	if st.timers != nil {
 		lastRun, stopped, found = st.timers.TakeTimer(st.group, timer.name)
+	}
+	if !shared.IsZero() {
+		// Each of these times is that of a run, or of a start that has skipped the runs before it.
+		known := []time.Time{shared, lastRun}
+		if own, err := os.Stat(st.path(timer.name)); err == nil {
+			known = append(known, own.ModTime())
+		}
+		lastRun = slices.MaxFunc(known, time.Time.Compare)
 	}
 	// The other node's clock may be ahead. systemd ignores a stamp from the future, and could then repeat an old run.
 	if lastRun.After(now) {
 		lastRun = now
 	}
 	switch {
+	case !shared.IsZero():
+		return lastRun, true
 	case !timer.hasTimerDropIn(): // the timer's own Persistent= decides whether it catches up
 		return lastRun, found
 	case found && now.Sub(stopped) <= longestPause:
@@ -93,21 +108,41 @@ func (st stamps) next(timer state, now time.Time) (time.Time, bool) {
 	return now, true
 }
 
-// setStamps sets the stamps of the timers that start with a unit.
-func (g *graph) setStamps(name string, st stamps) error {
+// set sets the stamp of a timer. It fails only if an old stamp remains: without any, systemd makes up no run.
+func (st stamps) set(timer string, at time.Time) error {
+	path := st.path(timer)
+	_ = os.MkdirAll(st.dir, 0o755)     // Chtimes reports a failure that matters
+	_ = os.WriteFile(path, nil, 0o644) // likewise
+	if err := os.Chtimes(path, at, at); !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	return nil
+}
+
+// setStamps sets the stamps of the timers that start with a unit. After an error the unit must not start, because a
+// timer could repeat a run.
+func (g *graph) setStamps(ctx context.Context, name string, st stamps) error {
 	units := append(g.unit(name).units("TriggeredBy", "Wants"), g.members(name)...)
 	slices.Sort(units)
-	var errs []error
 	for _, unit := range slices.Compact(units) {
 		// A running timer keeps its stamp up to date. A newer one would hide a pending run from the next node.
 		if !hasType(unit, "timer") || g.unit(unit).alive() {
 			continue
 		}
 		timer := g.unit(unit)
-		if at, changes := st.next(timer, time.Now()); changes {
-			path := st.path(timer.name)
-			errs = append(errs, os.MkdirAll(st.dir, 0o755), os.WriteFile(path, nil, 0o644), os.Chtimes(path, at, at))
+		var paths []string
+		for _, job := range timer.units("Triggers") {
+			paths = append(paths, g.unit(job).sharedStamps...)
+		}
+		shared, err := patience.Until(ctx, func() (time.Time, error) { return lastSharedRun(timer.name, paths) })
+		if err := cmp.Or(g.err, err); err != nil {
+			return fmt.Errorf("read the last run of %s: %w", timer.name, err)
+		}
+		if at, changes := st.next(timer, shared, time.Now()); changes {
+			if err := st.set(timer.name, at); err != nil {
+				return fmt.Errorf("%s could repeat its last run: %w", timer.name, err)
+			}
 		}
 	}
-	return errors.Join(append(errs, g.err)...)
+	return g.err
 }

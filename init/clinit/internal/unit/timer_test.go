@@ -5,7 +5,9 @@ package unit
 import (
 	"errors"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -66,7 +68,7 @@ func TestSetStamps(t *testing.T) {
 			records["job.timer"] = *c.record
 		}
 		st := stamps{dir: root, group: "g", timers: records}
-		if err := errors.Join(err, g.setStamps(c.unit, st)); err != nil {
+		if err := errors.Join(err, g.setStamps(t.Context(), c.unit, st)); err != nil {
 			t.Fatal(err)
 		}
 		// The stop passes on the stamp that the start has set.
@@ -74,5 +76,72 @@ func TestSetStamps(t *testing.T) {
 		if got := records["job.timer"][0]; len(records) != 1 || got.Sub(c.want).Abs() > time.Hour {
 			t.Errorf("%s: got %v, want %v", name, records, c.want)
 		}
+	}
+}
+
+// A timer whose old stamp cannot be replaced would repeat a run.
+func TestStampCannotBeSet(t *testing.T) {
+	dir := t.TempDir()
+	st := stamps{dir: dir, timers: timerRecords{"job.timer": {time.Now(), time.Now()}}}
+	fixture.Must(t, os.Symlink("stamp-job.timer", st.path("job.timer")))
+	if err := system("job.timer Triggers=job.service", new(int)).setStamps(t.Context(), "job.timer", st); err == nil {
+		t.Error("the timer may start")
+	}
+}
+
+// TestSharedStamps follows a persistent timer from its generator, through a run, to its start on another node.
+func TestSharedStamps(t *testing.T) {
+	for _, unit := range []string{"job.timer", "job.service", "all.target"} {
+		root := t.TempDir()
+		fixture.Write(t, root, map[string]string{
+			"etc/systemd/system/job.service": "[Service]\nExecStart=/bin/true\n",
+			"etc/systemd/system/job.timer":   "[Timer]\nOnCalendar=daily\nPersistent=true\n",
+			"etc/systemd/system/all.target":  "[Unit]\nWants=job.timer\n",
+			"etc/fstab":                      "/dev/a /srv ocfs2 _netdev 0 0\n/dev/b /ro ocfs2 ro 0 0\n/dev/c /gone ocfs2 _netdev 0 0\n",
+			"proc/self/mountinfo":            "40 1 8:1 / /srv rw - ocfs2 /dev/a rw\n",
+			"srv/data":                       "",
+			"gone/data":                      "",
+		})
+		table, _ := cltab.Parse("cltab", ":::service:g\ng:a::respawn:unit:"+unit+"\n")
+		paths := []string{root + "/srv/.clinit-job.timer", root + "/gone/.clinit-job.timer"}
+		expect := func(what string, shared bool, want int) {
+			t.Helper()
+			fixture.Must(t, ShareStamps(root, table, "g", shared))
+			if got, _ := filepath.Glob(root + "/*/.clinit-*"); len(got) != want {
+				t.Fatalf("%s, %s: the stamps are %q", unit, what, got)
+			}
+		}
+		expect("before systemd is reloaded", true, 0)
+		fixture.Must(t, generate(root, table, root+generatorDir))
+		text, _ := os.ReadFile(root + generatorDir + "/job.service.d/zz-clinit-job.timer.conf")
+		if !strings.HasSuffix(string(text), ` "sh" "/srv/.clinit-job.timer" "/gone/.clinit-job.timer"`+"\n") {
+			t.Errorf("%s: the job has the drop-in\n%s", unit, text)
+		}
+		expect("with an older node", false, 0)
+		expect("with equal nodes", true, 1)
+
+		// nextStamp returns the stamp with which the timer starts on a node that has no record of it.
+		nextStamp := func() time.Time {
+			g, st := system("job.timer Triggers=job.service\nall.target Requires=job.timer", new(int)), stamps{dir: t.TempDir()}
+			job := g.unit("job.service")
+			job.sharedStamps = sharedStampsOf([][]any{{"/bin/sh", append([]string{"/bin/sh", "-c", updateStamps, "sh"}, paths...)}})
+			g.cache["job.service"] = job
+			fixture.Must(t, g.setStamps(t.Context(), unit, st))
+			info, err := os.Stat(st.path("job.timer"))
+			fixture.Must(t, err)
+			return info.ModTime()
+		}
+		lastRun := time.Unix(1e9, 0)
+		fixture.Must(t, os.Chtimes(paths[0], lastRun, lastRun))
+		expect("at a later audit", true, 1)
+		if got := nextStamp(); !got.Equal(lastRun) {
+			t.Errorf("%s: after an outage the stamp is %v, so no run is made up", unit, got)
+		}
+		fixture.Must(t, exec.Command("/bin/sh", append([]string{"-c", updateStamps, "sh"}, paths...)...).Run())
+		if got := nextStamp(); time.Since(got) > time.Hour {
+			t.Errorf("%s: after a run the stamp is %v, so the run is repeated", unit, got)
+		}
+		expect("after a run", true, 1)
+		expect("after a downgrade", false, 0)
 	}
 }

@@ -344,24 +344,9 @@ func (a *addition) stopNodes() []string {
 	})
 }
 
-// timerSteps adds what the new lines change for timers with Persistent=.
-func (a *addition) timerSteps(steps []provision.Step) []provision.Step {
-	for _, n := range a.all {
-		for _, u := range a.tables[n].facts.Units {
-			if len(u.Persistent) > 0 && !slices.Contains(a.units(a.tables[n].Table), u.Name) {
-				steps = provision.AddStep(steps, n, "override Persistent= of "+
-					strings.Join(u.Persistent, " and ")+", so that a move repeats no job",
-					"A run that is due during a move is made up, but one during an outage is skipped.",
-					"Your own drop-in can keep the setting: see TIMERS in cltab(5).")
-			}
-		}
-	}
-	return steps
-}
-
 // steps describes what perform will do.
 func (a *addition) steps() []provision.Step {
-	steps := a.timerSteps(a.unitSteps([]provision.Step{}))
+	steps := a.unitSteps([]provision.Step{})
 	for _, n := range a.stopNodes() {
 		steps = provision.AddStep(steps, n, "stop a copy that runs already, with the command of --stop")
 	}

@@ -254,7 +254,6 @@ func TestAddServiceAccepts(t *testing.T) {
 		"a node that may not run it":    {"unit db, only alpha", withUnits(unitOf("101", "/srv/db"), unitOf("102", "")), "\n  alpha: be ready"},
 		"a user without files":          {"unit db", withUnits(unitOf("101", ""), unitOf("102", "")), "Before the service keeps files"},
 		"cgroup2 is not mounted yet":    {server, withCgroups("nodev\tcgroup2\n"), noTasks},
-		"a persistent timer":            {"unit db", withUnits(machine.Unit{}, machine.Unit{Persistent: []string{"db.timer"}}), "beta: override Persistent= of db.timer"},
 		"a running unit":                {"unit db", withUnits(machine.Unit{}, running), "beta: disable db.socket and db.service in systemd\n  beta: stop db.service"},
 		"NFS without commit":            {"nfs true", withRiskyMount("web", logtext.WithoutCommit), logtext.WithoutCommit},
 		"another NFS package":           {"nfs true", withRiskyMount("home", logtext.WithoutSync), noTasks},

@@ -261,7 +261,8 @@ func (m *Machine) AwaitHealth(ctx context.Context, group string) (*clinit.Report
 			settled := needsNoStandby || len(g.Cluster.Standby) > 0
 			differs := slices.ContainsFunc(r.Nodes, func(n clinit.NodeReport) bool { return len(n.Differs) > 0 })
 			concernsGroup := func(p clinit.Problem) bool {
-				return slices.Contains(p.Groups, group) && p.Code != problemcode.LocalData // waiting does not end that
+				lasts := p.Code == problemcode.LocalData || p.Code == problemcode.DirectWrites // waiting does not end that
+				return slices.Contains(p.Groups, group) && !lasts
 			}
 			if settled && !differs && !slices.ContainsFunc(r.Problems(), concernsGroup) {
 				return r, nil
