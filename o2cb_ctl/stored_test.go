@@ -83,6 +83,9 @@ func storedFormats() []storedFormat {
 
 		{sample: "86a7ab5/clients", folder: "init/clnbd/internal/rootport"},
 		{sample: "e3e4808/hanfs-served", folder: "init/hanfs"},
+
+		{sample: "3550111/local-data", folder: "init/clinit"},
+		{sample: "3550111/restart-policies", folder: "init/clinit/internal/container"},
 	}
 }
 

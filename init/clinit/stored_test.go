@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
+	"github.com/o2cb-go/o2cb/internal/testutil/fixture"
 	"github.com/o2cb-go/o2cb/internal/testutil/stored"
 )
 
@@ -103,4 +104,12 @@ func checkKept(t *testing.T, path string, was, is any) {
 func isCheckRun(run any) bool {
 	line := run.(map[string]any)["Line"]
 	return line.(map[string]any)["Mode"] == "check"
+}
+
+func TestStoredLocalData(t *testing.T) {
+	d := newDaemon(Config{Dir: t.TempDir()})
+	fixture.Write(t, d.persistentDir, map[string]string{localDataFile: stored.Read(t, "3550111/local-data")})
+	if got := d.loadLocalData()["shop"]; got.Origin != "alpha" || !slices.Equal(got.Folders, []string{"/var/lib/shop"}) {
+		t.Errorf("got %v", got)
+	}
 }
