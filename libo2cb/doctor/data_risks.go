@@ -122,7 +122,8 @@ func (e *examination) unsafeIO(ctx context.Context, mounts *procfs.Mounts, disks
 			State: Warning,
 			Code:  "direct-writes",
 			Found: "a power cut can lose synced writes, because these files are open with O_DIRECT: " + strings.Join(writers, ", "),
-			Fix:   "turn direct I/O off, and restart the program. MariaDB: innodb_flush_method = fsync and innodb_log_file_buffering = ON. QEMU: cache=writeback",
+			Fix: "turn direct I/O off, and restart the program. MariaDB and MySQL: " +
+				"loose_innodb_flush_method=fsync, loose_innodb_log_file_buffering=ON and loose_innodb_data_file_buffering=ON. QEMU: cache=writeback",
 		})
 	}
 	if len(readers) > 0 {
