@@ -83,6 +83,7 @@ func storedFormats() []storedFormat {
 
 		{sample: "86a7ab5/clients", folder: "init/clnbd/internal/rootport"},
 		{sample: "e3e4808/hanfs-served", folder: "init/hanfs"},
+		{sample: "a95a248/unchecked", read: readStoredMark, want: "marked true"},
 
 		{sample: "3550111/local-data", folder: "init/clinit"},
 		{sample: "3550111/restart-policies", folder: "init/clinit/internal/container"},
@@ -167,6 +168,11 @@ func readStoredResets(t *testing.T, sample string) string {
 		t.Fatal(reasons, err)
 	}
 	return reasons[0].Time.Format(time.DateTime) + ": " + reasons[0].Why
+}
+
+func readStoredMark(t *testing.T, sample string) string {
+	since := reset.UncheckedAt(unpackStored(t, sample)).Since("A7A5E4B944A54D979E5E86FAC376BB7D", 1799543020)
+	return fmt.Sprint("marked ", !since.IsZero())
 }
 
 func readStoredFences(t *testing.T, sample string) string {
