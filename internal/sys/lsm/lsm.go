@@ -97,3 +97,18 @@ func read(root, path string) string {
 	text, _ := os.ReadFile(filepath.Join(root, path))
 	return strings.TrimRight(string(text), "\x00\n")
 }
+
+// transact writes a request to a file of the kernel, and reads the answer from the same descriptor.
+func transact(path, request string) (string, error) {
+	f, err := os.OpenFile(path, os.O_RDWR, 0)
+	if err != nil {
+		return "", err
+	}
+	defer f.Close()
+	if _, err := f.WriteString(request); err != nil {
+		return "", err
+	}
+	answer := make([]byte, 4096)
+	n, err := f.Read(answer)
+	return strings.TrimRight(string(answer[:n]), "\x00"), err
+}
