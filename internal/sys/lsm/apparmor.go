@@ -19,7 +19,7 @@ import (
 // denies TCP, the node crashes. See fault 22 in docs/kernel-faults.md. This file finds such profiles.
 
 const (
-	// SendRule lets the kernel send lock requests in the name of a program. Parsers before AppArmor 4 refuse it.
+	// SendRule lets the kernel send lock requests in the name of a program. It needs AppArmor 4.1.
 	SendRule = "network (send) inet stream,"
 	// TCPRule also lets the program open its own connections.
 	TCPRule = "network inet stream,"
@@ -39,17 +39,20 @@ func Parser(root string) string {
 	return ""
 }
 
-// NarrowestRule returns SendRule if the parser accepts it, and otherwise TCPRule. It fails if the parser accepts neither.
+// NarrowestRule returns SendRule if all tools of AppArmor accept it, and otherwise TCPRule. It fails if the parser accepts neither.
 func NarrowestRule(ctx context.Context, parser string) (rule string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
 	defer cancel()
 	var out []byte
-	for _, rule := range []string{SendRule, TCPRule} {
+	// The parser of AppArmor 4.0 accepts SendRule, but aa-enforce and the other tools of that version then fail for every
+	// profile. They have learned the rule in 4.1, when the parser has learned priorities.
+	const needsVersion41 = "priority=0 "
+	for _, line := range []string{needsVersion41 + SendRule, TCPRule} {
 		// With these options the parser loads nothing, and writes no cache.
 		probe := exec.CommandContext(ctx, parser, "--skip-kernel-load", "--skip-cache", "--quiet")
-		probe.Stdin = strings.NewReader("profile o2cb {\n" + rule + "\n}\n")
+		probe.Stdin = strings.NewReader("profile o2cb {\n" + line + "\n}\n")
 		if out, err = probe.CombinedOutput(); err == nil {
-			return rule, nil
+			return strings.TrimPrefix(line, needsVersion41), nil
 		}
 	}
 	return "", fmt.Errorf("%s: %w: %s", parser, err, strings.Join(strings.Fields(string(out)), " "))
@@ -95,32 +98,18 @@ func deniesSend(root, profile string) bool {
 
 // queryProfile returns the permissions that a loaded profile grants for a request.
 func queryProfile(root, profile string, request []byte) (allowed uint32, err error) {
-	f, err := os.OpenFile(filepath.Join(root, "sys/kernel/security/apparmor/.access"), os.O_RDWR, 0)
-	if err != nil {
-		return 0, err
-	}
-	defer f.Close()
-	if _, err := f.Write(append([]byte("label\x00"+profile+"\x00"), request...)); err != nil {
-		return 0, err
-	}
-	answer := make([]byte, 128)
-	n, err := f.Read(answer)
+	answer, err := transact(filepath.Join(root, "sys/kernel/security/apparmor/.access"), "label\x00"+profile+"\x00"+string(request))
 	if err != nil {
 		return 0, err
 	}
 	var denied uint32
-	_, err = fmt.Sscanf(string(answer[:n]), "allow 0x%x\ndeny 0x%x", &allowed, &denied)
+	_, err = fmt.Sscanf(answer, "allow 0x%x\ndeny 0x%x", &allowed, &denied)
 	return allowed &^ denied, err
 }
 
-// Problem describes the denial.
+// Problem describes the denial, and names each profile.
 func (d Denial) Problem() string {
-	const maxNames = 5
-	names := strings.Join(d.Profiles[:min(len(d.Profiles), maxNames)], ", ")
-	if more := len(d.Profiles) - maxNames; more > 0 {
-		names += fmt.Sprintf(" and %d more", more)
-	}
-	return "a program can crash this node by using a volume, because its AppArmor profile denies TCP: " + names
+	return "a program can crash this node by using a volume, because its AppArmor profile denies TCP: " + strings.Join(d.Profiles, ", ")
 }
 
 // Advice says what Command does, as the beginning of a sentence.

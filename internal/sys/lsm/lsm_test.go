@@ -107,3 +107,10 @@ func TestVolumeLabels(t *testing.T) {
 		}
 	}
 }
+
+func TestProblemNamesEachProfile(t *testing.T) {
+	d := Denial{Profiles: strings.Fields("a b c d e f g")}
+	if !strings.HasSuffix(d.Problem(), ": a, b, c, d, e, f, g") {
+		t.Error(d.Problem())
+	}
+}

@@ -27,6 +27,9 @@ const (
 	// manProfile is the only stock profile of AppArmor 3 that may open all files, and denies TCP.
 	manProfile   = "/etc/apparmor.d/usr.bin.man"
 	manLocalFile = "/etc/apparmor.d/local/usr.bin.man"
+	// filtersFile is for the filters of man, such as xz. Their profiles have no local file, and include only two
+	// abstractions. Few other profiles include this one.
+	filtersFile = "/etc/apparmor.d/abstractions/consoles.d/o2cb"
 
 	// comment ends our line. The purge of the Debian package looks for its first word.
 	comment = " # o2cb: without this rule, a confined program can crash the node by using an OCFS2 volume"
@@ -34,8 +37,8 @@ const (
 	maxFileSize = 1 << 20
 )
 
-// Install adds the narrowest rule that the parser accepts, and removes the one for another parser. If that changes a
-// file, it calls reload. Without AppArmor it does nothing.
+// Install adds the narrowest rule that this AppArmor accepts, and removes those for another version. If that changes a
+// file, it calls reload once. Without AppArmor it does nothing.
 func Install(ctx context.Context, root string, reload func(context.Context) error) error {
 	parser := lsm.Parser(root)
 	if parser == "" {
@@ -48,10 +51,11 @@ func Install(ctx context.Context, root string, reload func(context.Context) erro
 	return install(ctx, root, rule, reload)
 }
 
-// rules is what the two files have from us, without the last line break. An empty field means no rule.
+// rules is what the files have from us, without the last line break. An empty field means no rule.
 type rules struct {
-	shared string // the text of lsm.RuleFile
-	man    string // our line in manLocalFile
+	shared  string // the text of lsm.RuleFile
+	man     string // our line in manLocalFile
+	filters string // the text of filtersFile
 }
 
 func install(ctx context.Context, root, rule string, reload func(context.Context) error) error {
@@ -59,15 +63,19 @@ func install(ctx context.Context, root, rule string, reload func(context.Context
 	if err != nil {
 		return err
 	}
-	loadable := found
-	if rule != lsm.SendRule && strings.Contains(found.shared, lsm.SendRule) {
-		loadable.shared = "" // the parser has been downgraded, and would load no profile
-	}
 	wanted := rules{shared: lsm.SendRule + comment}
+	fallback := found // for a failed reload
 	if rule != lsm.SendRule {
-		wanted = rules{shared: loadable.shared} // the administrator may have chosen the wide rule
+		wanted = rules{shared: found.shared} // the administrator may have chosen the wide rule
 		if _, err := os.Stat(filepath.Join(root, manProfile)); err == nil {
 			wanted.man = lsm.TCPRule + comment
+			wanted.filters = lsm.TCPRule + comment
+		}
+		if strings.Contains(found.shared, lsm.SendRule) {
+			// That rule breaks the tools of AppArmor 4.0, and an older parser would load no profile. So it must not
+			// return. Its replacements stay even if another profile fails, or man could crash the node again.
+			wanted.shared = ""
+			fallback = wanted
 		}
 	}
 	if wanted == found {
@@ -79,7 +87,7 @@ func install(ctx context.Context, root, rule string, reload func(context.Context
 	if err == nil {
 		return nil
 	}
-	if undoErr := writeRules(ctx, root, loadable); undoErr != nil {
+	if undoErr := writeRules(ctx, root, fallback); undoErr != nil {
 		return errors.Join(err, fmt.Errorf("remove the rule again: %w", undoErr))
 	}
 	_ = reload(ctx) // if this fails too, the first error names the broken profile
@@ -88,6 +96,9 @@ func install(ctx context.Context, root, rule string, reload func(context.Context
 
 func readRules(root string) (r rules, err error) {
 	if r.shared, err = smallfile.ReadIfThere(filepath.Join(root, lsm.RuleFile)); err != nil {
+		return r, err
+	}
+	if r.filters, err = smallfile.ReadIfThere(filepath.Join(root, filtersFile)); err != nil {
 		return r, err
 	}
 	local, err := smallfile.ReadIfThere(filepath.Join(root, manLocalFile))
@@ -110,7 +121,10 @@ func cutOurLines(text string) (others, ours string) {
 func writeRules(ctx context.Context, root string, r rules) error {
 	found, err := readRules(root)
 	if err == nil && r.shared != found.shared {
-		err = writeShared(filepath.Join(root, lsm.RuleFile), r.shared)
+		err = writeAbstraction(filepath.Join(root, lsm.RuleFile), r.shared)
+	}
+	if err == nil && r.filters != found.filters {
+		err = writeAbstraction(filepath.Join(root, filtersFile), r.filters)
 	}
 	if err == nil && r.man != found.man {
 		_, err = textfile.Edit(ctx, filepath.Join(root, manLocalFile), maxFileSize, func(was textfile.Snapshot) (string, error) {
@@ -127,7 +141,7 @@ func writeRules(ctx context.Context, root string, r rules) error {
 	return err
 }
 
-func writeShared(path, text string) error {
+func writeAbstraction(path, text string) error {
 	if text == "" {
 		return os.Remove(path) // the folder stays, because its time tells the parser that its cache is stale
 	}

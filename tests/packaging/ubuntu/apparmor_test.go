@@ -115,7 +115,7 @@ func TestAppArmorRule(t *testing.T) {
 	s.run(s.alpha, "dpkg -r o2cb; test -s "+ruleFile+"; dpkg -P o2cb; test ! -e "+ruleFile+"; systemctl reload apparmor")
 }
 
-// TestOlderParser: the parser of Debian 12 refuses the narrow rule. Only man gets the wide one without a question.
+// TestOlderParser: the parser of Debian 12 refuses the narrow rule. Only man and its filters get the wide one without a question.
 func TestOlderParser(t *testing.T) {
 	rig.Soak(t)
 	c := booted.Machines(t, "bookworm-systemd-man", 2, "", lab.Names("alpha", "beta"), lab.Disk("data", "256M"), lab.AppArmor())
@@ -123,8 +123,8 @@ func TestOlderParser(t *testing.T) {
 	booted.Trust(t, c.Nodes())
 	booted.Together(t, c.Nodes(), "rm -f /var/lib/man-db/auto-update; echo '# mine' >/etc/apparmor.d/local/usr.bin.man; "+install+"test ! -e "+ruleFile)
 	out := s.run(s.alpha, "o2cb_ctl init web alpha beta --yes --disk "+c.Disk(0)+" --erase "+c.Disk(0))
-	offer := s.wantDenial(s.beta, "man_filter, man_groff")
-	if !strings.Contains(out, offer) || strings.Contains(out, "/usr/bin/man") {
+	offer := s.wantDenial(s.beta, "lsb_release")
+	if !strings.Contains(out, offer) || strings.Contains(out, "/usr/bin/man") || strings.Contains(out, "man_") {
 		t.Errorf("init does not offer the rule for the other profiles:\n%s", out)
 	}
 
@@ -133,10 +133,11 @@ func TestOlderParser(t *testing.T) {
 	s.run(s.alpha, page+" >/srv/data/plain.1; "+page+" | xz >/srv/data/packed.1.xz; touch -a -d 2020-01-01 /srv/data/packed.1.xz")
 	const noDenial = " | grep TOOL; if dmesg | grep 'sendmsg returned'; then exit 1; fi"
 	s.run(s.beta, "cd /srv/data; man -l plain.1"+noDenial)
+	s.run(s.beta, "cd /srv/data; man -l packed.1.xz"+noDenial)
 
 	s.run(s.beta, offer+"\n"+changeAppArmor)
 	s.wantNoDenial(s.beta)
-	s.run(s.beta, "cd /srv/data; man -l packed.1.xz"+noDenial)
 
-	s.run(s.beta, `dpkg -P o2cb; test ! -e `+ruleFile+`; test "$(cat /etc/apparmor.d/local/usr.bin.man)" = '# mine'; systemctl reload apparmor`)
+	s.run(s.beta, `dpkg -P o2cb; test ! -e `+ruleFile+`; test ! -e /etc/apparmor.d/abstractions/consoles.d/o2cb
+		test "$(cat /etc/apparmor.d/local/usr.bin.man)" = '# mine'; systemctl reload apparmor`)
 }
