@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 
 	"github.com/o2cb-go/o2cb/internal/sys/procfs"
 	"github.com/o2cb-go/o2cb/internal/sys/reexec"
@@ -74,17 +75,29 @@ type Process struct {
 func (p Process) Dir() string { return "/proc/" + strconv.Itoa(p.PID) }
 
 // Alive reports whether any thread of the process remains. A thread can still write after the first one has exited.
+//
+// It is also true if /proc cannot be read, as for lack of memory. Otherwise a holder would release the locks of a guest
+// that runs.
 func (p Process) Alive() bool {
 	stat, err := procfs.ReadStat(p.Dir())
-	if err != nil || stat.Start != p.Start {
+	if err != nil {
+		return !isGone(err)
+	}
+	if stat.Start != p.Start {
 		return false
 	}
 	if stat.State != "Z" {
 		return true
 	}
-	threads, _ := os.ReadDir(p.Dir() + "/task")
+	threads, err := os.ReadDir(p.Dir() + "/task")
+	if err != nil {
+		return !isGone(err)
+	}
 	return len(threads) > 1
 }
+
+// isGone reports whether an error from a process's folder in /proc proves that the process has exited.
+func isGone(err error) bool { return errors.Is(err, syscall.ENOENT) || errors.Is(err, syscall.ESRCH) }
 
 // ReadPID returns the live process that a PID file names.
 func ReadPID(path string) (Process, bool) {
@@ -94,7 +107,10 @@ func ReadPID(path string) (Process, bool) {
 		return Process{}, false
 	}
 	p := Process{PID: pid}
-	stat, _ := procfs.ReadStat(p.Dir())
+	stat, err := procfs.ReadStat(p.Dir())
+	if err != nil {
+		return p, false
+	}
 	p.Start = stat.Start
 	return p, p.Alive()
 }
@@ -186,7 +202,7 @@ func (h Host) Program() string {
 }
 
 // Enabled reports whether libvirt on this host has the script, and its program has the hook.
-// The script allows every start if the program is missing, too old, or that of ocfs2-tools.
+// The script locks no guest if the program is missing, too old, or that of ocfs2-tools.
 func (h Host) Enabled() bool { return executable(h.path(HookFile)) != nil && HasHook(h.Program()) }
 
 // lastRead caches the answer of HasHook for the last file, because clinit asks periodically.

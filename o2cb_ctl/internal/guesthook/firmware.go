@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/internal/libvirt/guestlock"
+	"github.com/o2cb-go/o2cb/internal/sys/procfs"
 	"github.com/o2cb-go/o2cb/internal/sys/smallfile"
 	"github.com/o2cb-go/o2cb/internal/sys/trust"
 )
@@ -175,6 +176,9 @@ func (k *holder) copyFirmware() error {
 	}
 	for _, file := range d.Firmware {
 		content, err := readSynced(k.host.path(file))
+		if errors.Is(err, fs.ErrNotExist) {
+			content, err = os.ReadFile(k.host.rescuePath(d.UUID, file))
+		}
 		if len(content) > 0 && err == nil {
 			err = update(guestlock.FirmwareCopy(here, file), content)
 		}
@@ -183,6 +187,38 @@ func (k *holder) copyFirmware() error {
 		}
 	}
 	return update(guestlock.FirmwareHost, []byte(here+"\n"))
+}
+
+// tpmDir has the TPMs that libvirt deletes with a transient guest.
+const tpmDir = "/var/lib/libvirt/swtpm"
+
+// rescueTPM keeps the guest's TPM for a holder that still waits for the volume. Otherwise libvirt could delete the
+// TPM before the holder has copied its last state.
+func (h Host) rescueTPM(d guestlock.Domain) error {
+	for _, file := range d.Firmware {
+		if !procfs.Within(file, tpmDir) {
+			continue // it stays, and may be on the volume that hangs
+		}
+		content, err := os.ReadFile(h.path(file))
+		if err == nil {
+			err = smallfile.Write(h.rescuePath(d.UUID, file), content, 0o600)
+		}
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return nil
+}
+
+func (h Host) rescuePath(uuid, file string) string {
+	return h.statePath(uuid, ".tpm."+filepath.Base(file))
+}
+
+// removeRescuedTPM removes the files of rescueTPM.
+func (h Host) removeRescuedTPM(d guestlock.Domain) {
+	for _, file := range d.Firmware {
+		_ = os.Remove(h.rescuePath(d.UUID, file))
+	}
 }
 
 // readSynced reads a file that another process writes. It also syncs the file, which neither swtpm nor QEMU does:

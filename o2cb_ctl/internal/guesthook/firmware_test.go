@@ -3,10 +3,16 @@
 package guesthook
 
 import (
+	"context"
+	"errors"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/o2cb-go/o2cb/internal/libvirt/guestlock"
 )
@@ -125,4 +131,27 @@ func TestCopyOfTPMIsNoLink(t *testing.T) {
 	w.must(os.Remove(saved))
 	w.must(os.Symlink(w.image("a"), saved))
 	beta.refuses(g, saved)
+}
+
+// TestTPMOutlastsASlowHolder: libvirt deletes the TPM of a transient guest as soon as the hook returns.
+func TestTPMOutlastsASlowHolder(t *testing.T) {
+	w, alpha, beta, g := tpmWorld(t)
+	w.must(alpha.start(g))
+	alpha.run(g, "first")
+	pid := alpha.readReport(g.uuid).PID
+	w.must(unix.Kill(pid, unix.SIGSTOP)) // as if it waited for the volume
+	w.write(alpha.tpm(g), "at the shutdown")
+	alpha.crash(g)
+	expired, cancel := context.WithTimeout(t.Context(), 0)
+	defer cancel()
+	if alpha.Hook(expired, "release", strings.NewReader(g.xml()), io.Discard) == nil {
+		t.Error("the hook has not given up")
+	}
+	removeErr := os.Remove(alpha.tpm(g))
+	w.must(errors.Join(removeErr, unix.Kill(pid, unix.SIGCONT)))
+	w.await("the keeper exits", func() bool { return !alpha.hasHolder(g.uuid) })
+	beta.startsWith(g, "at the shutdown")
+	if left, _ := filepath.Glob(alpha.statePath(g.uuid, ".*")); len(left) > 0 {
+		t.Errorf("the keeper has left %q", left)
+	}
 }

@@ -37,13 +37,9 @@ var ErrUndecided = errors.New("the hook of o2cb has failed")
 func undecided(err error) error { return fmt.Errorf("%w: %w", ErrUndecided, err) }
 
 // Hook handles one call of libvirt's QEMU hook, with the guest's XML as its input. An error refuses
-// a start or a migration. The hook's script ignores errors of other operations, because libvirt
+// a start, a restore or a migration. The hook's script ignores errors of other operations, because libvirt
 // kills a guest if "reconnect" fails. See https://libvirt.org/hooks.html.
 func (h Host) Hook(ctx context.Context, operation string, in io.Reader, out io.Writer) error {
-	if operation == "probe" { // the script asks whether the program has a hook
-		_, err := fmt.Fprintln(out, "supported")
-		return err
-	}
 	handle, known := map[string]func(context.Context, call) error{
 		"migrate": h.onMigrate, "prepare": h.onPrepare, "start": h.onStart, "started": h.onStarted,
 		"restore": h.onRestore, "reconnect": h.onReconnect, "release": h.onRelease,
@@ -172,7 +168,11 @@ func (h Host) onRelease(ctx context.Context, c call) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, shortLimit)
 	defer cancel()
-	return h.stopHolder(ctx, c.UUID, cmdRelease)
+	err := h.stopHolder(ctx, c.UUID, cmdRelease)
+	if err != nil {
+		return errors.Join(err, h.rescueTPM(c.Domain))
+	}
+	return nil
 }
 
 // A hint is an empty file with which one call tells the next calls what kind of start follows.

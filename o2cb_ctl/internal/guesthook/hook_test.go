@@ -257,3 +257,39 @@ func TestDaemonDiesDuringAStart(t *testing.T) {
 	w.must(daemon.Process.Kill())
 	w.await("the keeper exits", func() bool { return !alpha.hasHolder(g.uuid) })
 }
+
+// TestHolderCannotReadProc: a failure to look at QEMU does not prove that it has exited.
+func TestHolderCannotReadProc(t *testing.T) {
+	w := newWorld(t)
+	alpha, beta, g := w.machine("alpha"), w.machine("beta"), w.guest(1, w.disk("a"))
+	w.must(alpha.start(g))
+	w.must(alpha.protect(t.Context(), g.name))
+	pid := alpha.readReport(g.uuid).PID
+	var old unix.Rlimit
+	w.must(unix.Prlimit(pid, unix.RLIMIT_NOFILE, nil, &old))
+	w.must(unix.Prlimit(pid, unix.RLIMIT_NOFILE, &unix.Rlimit{Max: old.Max}, nil))
+	fifo, err := os.OpenFile(alpha.statePath(g.uuid, ".fifo"), os.O_RDWR, 0)
+	w.must(err)
+	defer fifo.Close()
+	// The holder reads one command ahead, so it has handled the first when it has read the third.
+	alpha.tell(g.uuid, cmdCheck, cmdCheck, cmdCheck)
+	w.await("the keeper looks at QEMU", func() bool {
+		unread, err := unix.IoctlGetUint32(int(fifo.Fd()), unix.TIOCINQ)
+		return err != nil || unread == 0 || unix.Kill(pid, 0) != nil
+	})
+	w.must(unix.Prlimit(pid, unix.RLIMIT_NOFILE, &old, nil))
+	beta.refuses(g, "it runs on alpha:")
+}
+
+func TestAdoptionOutlastsAnError(t *testing.T) {
+	w := newWorld(t)
+	alpha, beta, g := w.machine("alpha"), w.machine("beta"), w.guest(1, w.disk("dir/a"))
+	alpha.launch(g)
+	w.must(os.Rename(w.volume+"/dir", w.volume+"/away"))
+	w.write(w.volume+"/dir", "") // stat now fails for the image
+	w.must(alpha.protect(t.Context(), g.name))
+	w.must(os.Remove(w.volume + "/dir"))
+	w.must(os.Rename(w.volume+"/away", w.volume+"/dir"))
+	w.await("the retry", func() bool { return len(alpha.readReport(g.uuid).Images) == 1 })
+	beta.refuses(g, "it runs on alpha:")
+}

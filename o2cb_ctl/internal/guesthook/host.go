@@ -114,6 +114,7 @@ func create(v guestlock.Volume, parts ...string) (*os.File, error) {
 //   - UUID.ticket has the ticket of an incoming migration: see hook.go.
 //   - UUID.restore and UUID.copy are hints at the kind of the next start: see hook.go.
 //   - UUID.xml is the guest's XML after its QEMU has exited, with its final disks.
+//   - UUID.tpm.* is its TPM at that time, if the holder has not copied it yet: see firmware.go.
 const stateDir = "run/o2cb-libvirt"
 
 // A holder reads commands of one byte from its FIFO, and ignores unknown ones. The FIFO has a

@@ -5,8 +5,10 @@ package guesthook
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -37,6 +39,21 @@ func (h Host) onRestore(_ context.Context, c call) error {
 	return h.leaveHint(c.UUID, restoreHint)
 }
 
+// isRestoring reports whether this start follows a call of "restore".
+func (k *holder) isRestoring() bool {
+	uuid := k.Set.Domain.UUID
+	if k.host.hasHint(uuid, restoreHint) {
+		return true
+	}
+	if _, err := os.Stat(k.host.statePath(uuid, restoreHint)); err != nil {
+		return false
+	}
+	// An old hint can be left from a failed restore. But libvirt may also have waited that long for a volume, and its
+	// memory must not escape the check.
+	path, _ := k.restoredFile()
+	return path != ""
+}
+
 // refuseStaleMemory fails if libvirt is restoring memory that was saved before the guest's last
 // start. That memory has caches of the disks as they were then, and would corrupt them.
 func (k *holder) refuseStaleMemory() error {
@@ -52,7 +69,18 @@ func (k *holder) refuseStaleMemory() error {
 		return nil // the file is unknown, so there is no time to compare
 	}
 	for _, v := range k.Set.volumes() {
-		last, _ := v.LastStart(d.UUID)
+		last, found := v.LastStart(d.UUID)
+		if !found {
+			// A start has written the file even if it is unreadable, as after a power cut or on a full volume.
+			info, err := os.Stat(v.Path(d.UUID, "last"))
+			if errors.Is(err, fs.ErrNotExist) {
+				continue
+			}
+			if err != nil {
+				return err
+			}
+			last = guestlock.LastStart{Host: "a host", Time: info.ModTime()}
+		}
 		if !last.Time.After(saved) {
 			continue
 		}

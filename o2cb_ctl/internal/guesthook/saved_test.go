@@ -6,6 +6,8 @@ import (
 	"os"
 	"testing"
 	"time"
+
+	"github.com/o2cb-go/o2cb/internal/libvirt/guestlock"
 )
 
 // save writes a file with a guest's memory, dated a minute ago, and opens it.
@@ -89,4 +91,19 @@ func TestFailedRestoreDoesNotAffectTheNextStart(t *testing.T) {
 	alpha.restoring(g)
 	w.must(os.Chtimes(alpha.statePath(g.uuid, ".restore"), time.Time{}, time.Now().Add(-2*ticketLife)))
 	w.must(alpha.start(g))
+}
+
+func TestStaleMemoryAfterFailures(t *testing.T) {
+	w := newWorld(t)
+	alpha, beta, g := w.machine("alpha"), w.machine("beta"), w.guest(1, w.disk("a"))
+	w.must(beta.start(g))
+	beta.stop(g)
+	alpha.daemon("echo; read line", alpha.save(g, "memory"))
+
+	alpha.restoring(g) // libvirt then waits for the volume
+	w.must(os.Chtimes(alpha.statePath(g.uuid, restoreHint), time.Time{}, time.Now().Add(-2*ticketLife)))
+	alpha.refuses(g, "it has run on beta since")
+
+	w.write(guestlock.Volume{Dir: w.volume}.Path(g.uuid, "last"), "")
+	alpha.refuses(alpha.restoring(g), "it has run on a host since")
 }

@@ -61,9 +61,11 @@ func TestLibvirtGuide(t *testing.T) {
 	}
 }
 
-// failingProgram gives the hook XML that its program cannot read. Only the guest on the volume is refused.
+// failingProgram gives the hook XML that its program cannot read. Only the guest on the volume is refused. Without any
+// XML, a start is refused too.
 const failingProgram = `prepare() { printf "<disk type='file'>\n<source file='$1'/>\n" | /etc/libvirt/hooks/qemu.d/o2cb vm2 prepare begin -; }
-	prepare /etc/hostname && ! prepare /srv/data/vm1.qcow2 && test $(stat -c %a /srv/data/vm1.qcow2) = 600`
+	prepare /etc/hostname && ! prepare /srv/data/vm1.qcow2 && test $(stat -c %a /srv/data/vm1.qcow2) = 600 &&
+	! /etc/libvirt/hooks/qemu.d/o2cb vm2 prepare begin - </dev/null && /etc/libvirt/hooks/qemu.d/o2cb vm2 reconnect begin - </dev/null`
 
 // typeRefusedStart types the command that the page shows with its error.
 func typeRefusedStart(t *testing.T, n *lab.Node) {

@@ -79,6 +79,13 @@ func hookKilledKeepers(r *hookRig) {
 		r.heldBy(r.alpha)
 	}
 	r.destroy(r.alpha)
+
+	// systemd does not answer at the start. Both processes get their unit later.
+	r.alpha.MustShell("mv /run/systemd/private /run/systemd/away; virsh start --paused vm1; mv /run/systemd/away /run/systemd/private")
+	r.prints(r.alpha, "journalctl -t o2cb-guest", 0, "asks again")
+	booted.Await(r.T, r.alpha, "test $(cat /sys/fs/cgroup/system.slice/o2cb-guest-*.scope/cgroup.procs | wc -l) = 2")
+	r.heldBy(r.alpha)
+	r.destroy(r.alpha)
 }
 
 func hookDisks(r *hookRig) {

@@ -114,7 +114,7 @@ func installHook(ctx context.Context, env *front.Env) {
 	}
 }
 
-// removeHook only warns of a failure, because a hook without its program allows every start.
+// removeHook only warns of a failure, so that the removal continues. A hook without its program says how to remove it.
 func removeHook(ctx context.Context, env *front.Env) {
 	program, err := ownPath()
 	hasGuests := false
