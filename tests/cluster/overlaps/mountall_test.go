@@ -24,10 +24,11 @@ func TestMountAll(t *testing.T) {
 		mv /sbin/mount.ocfs2 /sbin/mount.ocfs2.ocfs2-tools
 		for name in o2cb_ctl ocfs2_hb_ctl mount.ocfs2; do ln -sf %s /usr/sbin/$name; done
 		for disk in %s %s %s %s; do mkfs.ocfs2 -F -q -x -N 2 -J size=4M --cluster-stack=o2cb --cluster-name=%s $disk </dev/null; done
-		mkdir /outer /skipped
+		mkdir -p /outer/lost+found /failing /skipped
 		o2cb_ctl online`, rig.Tool(t, "o2cb_ctl"), outer, failing, skipped, inner, rig.Name))
 	n.WriteFile("/etc/fstab", []byte(outer+" /outer ocfs2 _netdev 0 0\n"+
-		failing+" /missing ocfs2 _netdev 0 0\n"+
+		failing+" /failing ocfs2 _netdev,unknown-option 0 0\n"+
+		skipped+" /missing ocfs2 _netdev 0 0\n"+
 		skipped+" /skipped ocfs2 noauto 0 0\n"+
 		skipped+" /skipped ocfs2 _netdev, ro 0 0\n"+
 		inner+" /outer/lost+found ocfs2 _netdev 0 0\n"), 0o644)
