@@ -174,6 +174,15 @@ func TestGroupMissing(t *testing.T) {
 	if err := newServer(c, h.configure("--allow 127.0.0.2").Servers[0], func() {}).start(); err == nil || !strings.Contains(err.Error(), "add --group disk") {
 		t.Error(err)
 	}
+	// A table that cannot be read may have that line too.
+	table := filepath.Join(c.Root, "etc/cltab")
+	h.must(os.Remove(table))
+	s := newServer(c, h.configure("--allow 127.0.0.2").Servers[0], func() {})
+	h.must(s.checkNotInTable())
+	h.must(os.Mkdir(table, 0o755))
+	if s.checkNotInTable() == nil {
+		t.Error("the server may start although the table cannot be read")
+	}
 }
 
 // TestStandbyAfterFailure: the cause of a failed start is obsolete when the line gets --group.
