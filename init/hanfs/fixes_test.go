@@ -3,6 +3,7 @@
 package hanfs
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -28,6 +29,11 @@ func (f *fixture) problems() string {
 func TestFixes(t *testing.T) {
 	const head, export = "ADDRESS=192.0.2.8\nSTATE=/nowhere/state\n", "EXPORT=/srv/a "
 	const good = head + export + "*(rw)\n"
+	dir := t.TempDir()
+	err := errors.Join(os.Mkdir(dir+"/a b", 0o755), os.Symlink("a b", dir+"/a-b"), os.Mkdir(dir+"/c\nd", 0o755), os.Symlink("c\nd", dir+"/link"))
+	if err != nil {
+		t.Fatal(err)
+	}
 	var followed []string
 	// The new text takes the words of the message as $1.
 	for _, c := range []struct{ text, message, old, new string }{
@@ -52,7 +58,7 @@ func TestFixes(t *testing.T) {
 		{head + export + "*(wr)", `there is no option wr`, "wr", "rw"},
 		{head + export + "*(anonuid=nobody)", `must be a number`, "nobody", "65534"},
 		{head + export + "*(refer=" + strings.Repeat("a", 500) + ")", `shorten it`, strings.Repeat("a", 400), ""},
-		{head + export + "192.0.2.0/24 rw", `rw in line 3 of \S+ is an option.* like (\S+)`, "192.0.2.0/24 rw", "$1"},
+		{head + export + "192.0.2.0/24 rw", `line 3 of \S+ is skipped, because rw is an option.* like (\S+)`, "192.0.2.0/24 rw", "$1"},
 		{head + export + "192.0.2.0/24 rw,sync", `is an option.* like (\S+)`, "192.0.2.0/24 rw,sync", "$1"},
 		{head + export + "$NET(rw)", `is a variable.*write its value`, "$NET", "192.0.2.0/24"},
 		{head + export + "*(fsid=1,reexport=none)", `remove it from EXPORT`, ",reexport=none", ""},
@@ -67,6 +73,9 @@ func TestFixes(t *testing.T) {
 		{head + export + "192.0.2.300", `or a network like (\S+)`, "192.0.2.300", "$1"},
 		{head + export + "192.0.2.0/33", `write it like (\S+) or (\S+)`, "192.0.2.0/33", "$1 $2"},
 		{head + export + "a,b(rw)", `separate clients with spaces`, "a,b", "a(rw) b"},
+		{head + export + "a:rw", `neither a host name nor an address: correct it`, "a:rw", "a(rw)"},
+		{head + "EXPORT=" + dir + "/a b *", `export a link to it`, "/a b", "/a-b"},
+		{head + "EXPORT=" + dir + "/link *", `rename that directory`, "/link", "/renamed"},
 		{head + export + "a(ro) a(rw)", `remove one of the two`, "a(ro)", ""},
 		{head + export + "*(rw) guest(ro)", `write its address`, "guest", "192.0.2.7"},
 		{head + export + "*(rw,async)", `remove that option`, ",async", ""},
@@ -95,7 +104,7 @@ func TestFixes(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, call := range regexp.MustCompile("\\.(?:fail|warn)\\((?:\\w+\\.line, )?(?:\"([^\"]+)\"|`([^`]+)`)").FindAllStringSubmatch(string(source), -1) {
+		for _, call := range regexp.MustCompile("\\.(?:fail|warn|skip|skipMisread)\\((?:\\w+\\.line, )?(?:\"([^\"]+)\"|`([^`]+)`)").FindAllStringSubmatch(string(source), -1) {
 			format := regexp.MustCompile(regexp.MustCompile(`%[\\[\]\d]*[a-z]`).ReplaceAllString(regexp.QuoteMeta(call[1]+call[2]), ".*"))
 			if !slices.ContainsFunc(followed, format.MatchString) {
 				t.Errorf("%s: no case follows the message %q", file, call[1]+call[2])

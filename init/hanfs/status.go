@@ -18,9 +18,13 @@ import (
 // Status prints whether the package is served on this node, and its exports. It reports whether the
 // package is served here and works. Warnings and errors in the current settings do not change that.
 func (p *Package) Status() bool {
+	p.warnOfCommitFault() // first, because the rest can wait for a volume
 	works := false
 	if !p.served() {
 		fmt.Fprintf(p.out, "%s is not served here\n", p.name)
+	} else if err := p.clientsWait(); err != nil {
+		fmt.Fprintf(p.out, "%s is served here, but does not work: %v\n", p.name, err)
+		return false // the checks below could wait for the same disk
 	} else if table, err := p.workingExports(); err != nil {
 		fmt.Fprintf(p.out, "%s is served here, but does not work: %v\n", p.name, err)
 	} else {
@@ -34,7 +38,6 @@ func (p *Package) Status() bool {
 		p.warn(resolveHosts(s, list, false).omissions(list))
 		p.warnOfRisks(s, list)
 		p.warnOfChanges(s, list)
-		p.warnOfCommitFault()
 	}
 	return works
 }

@@ -19,7 +19,33 @@ func TestAccess(t *testing.T) {
 		t.Log("NAMESPACE=" + namespace)
 		changeAccess(t, c.Node(0), c.Node(2), "ADDRESS="+address+"\nSTATE=/srv/data/.hanfs\nGRACE=10\nINTERVAL=1\nNAMESPACE="+namespace+"\n")
 	}
+	skippedLines(t, c.Node(0), c.Node(2))
 	outdatedExports(t, c.Node(0), c.Node(1))
+}
+
+// skippedLines: a line that would export another directory, or has an impossible client, does not keep the others from
+// being served. The link that the message advises works.
+func skippedLines(t *testing.T, server, client *lab.Node) {
+	export := func(lines string) {
+		server.WriteFile("/etc/hanfs/nfs.conf", []byte(strings.Replace(settings, "/srv/data/home", "/srv/data/public", 1)+lines), 0o644)
+	}
+	server.MustShell("cd /srv/data && mkdir projects 'projects public' && touch 'projects public/notes' && ln -s 'projects public' public")
+	export("EXPORT=/srv/data/projects public 192.0.2.5(rw)\nEXPORT=/srv/data/home 192.0.2.5,192.0.2.6(rw)\n")
+	for _, why := range []string{`"/srv/data/projects public" has a space`, "separate clients with spaces"} {
+		refused(t, server, "hanfs check nfs", why)
+		says(t, server, "CLINIT_GROUP=nfs hanfs check nfs && hanfs start nfs", why)
+	}
+	const only = `[ "$(exportfs -s | sed 's/  .*//; s/.040/ /')" = '/srv/data/projects public' ]`
+	server.MustShell(only)
+	mount(client)
+	client.MustShell("ls /mnt/notes && umount /mnt")
+
+	// A typing error takes no directory away from a server that runs.
+	export("EXPORT=/srv/data/public a,b(rw)\nEXPORT=/srv/data/home *\n")
+	refused(t, server, "hanfs start nfs", "still served with its previous exports")
+	server.MustShell(only)
+	export("")
+	server.MustShell("hanfs check nfs && hanfs stop nfs && hanfs start nfs && hanfs stop nfs")
 }
 
 // outdatedExports: a client that was removed on the serving node only does not regain its access in a move.

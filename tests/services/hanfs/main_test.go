@@ -12,5 +12,6 @@ import (
 func TestMain(m *testing.M) {
 	roles := holder.Roles()
 	roles["resolver"] = resolver
+	roles["flush-rules"] = flushRules
 	lab.Main(m, roles)
 }

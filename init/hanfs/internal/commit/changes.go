@@ -4,7 +4,6 @@ package commit
 
 import (
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"os"
 
@@ -13,21 +12,37 @@ import (
 	"github.com/o2cb-go/o2cb/internal/sys/procfs"
 )
 
-// changes has the fanotify events of the volumes.
+// changes has the fanotify events of the volumes. The server queues none for a change of an ACL. A sync before each
+// batch of replies would cover those too, but would make all readers wait for the writes of local programs.
 type changes struct {
-	file   *os.File
+	group  *os.File // nil if the kernel has refused one
+	mounts int      // the mount table, or -1 if new mounts do not matter
 	buffer []byte
 }
 
-func openChanges() (*changes, error) {
-	fd, err := unix.FanotifyInit(unix.FAN_REPORT_FID|unix.FAN_CLOEXEC, unix.O_RDONLY)
-	if errors.Is(err, unix.ENOSYS) || errors.Is(err, unix.EINVAL) {
-		return nil, fmt.Errorf("%w: fanotify_init: %w", ErrUnsupported, err)
+// openChanges creates a fanotify group. With crossmnt, a change of the mounts counts as a change by the server.
+func openChanges(crossmnt bool) (c *changes, err error) {
+	c = &changes{mounts: -1, buffer: make([]byte, 64<<10)}
+	// Without a group, each batch of replies gets a sync. That is slower, but as safe.
+	if fd, err := unix.FanotifyInit(unix.FAN_REPORT_FID|unix.FAN_CLOEXEC, unix.O_RDONLY); err == nil {
+		c.group = os.NewFile(uintptr(fd), "fanotify")
 	}
-	if err != nil {
-		return nil, os.NewSyscallError("fanotify_init", err)
+	if crossmnt {
+		const table = "/proc/self/mountinfo"
+		if c.mounts, err = unix.Open(table, unix.O_RDONLY|unix.O_CLOEXEC, 0); err != nil {
+			return nil, &os.PathError{Op: "open", Path: table, Err: err}
+		}
 	}
-	return &changes{file: os.NewFile(uintptr(fd), "fanotify"), buffer: make([]byte, 64<<10)}, nil
+	return c, nil
+}
+
+// mountsChanged reports whether something was mounted or unmounted since the last call. After an error it reports true.
+func (c *changes) mountsChanged() bool {
+	if c.mounts < 0 {
+		return false
+	}
+	n, err := unix.Poll([]unix.PollFd{{Fd: int32(c.mounts), Events: unix.POLLPRI}}, 0)
+	return n > 0 || err != nil
 }
 
 // watchVolume adds the volume of an open directory to a fanotify group.
@@ -40,17 +55,20 @@ func watchVolume(group, dir int) error {
 // byServer reads the pending events, and reports whether one of them may be from the NFS server. Changes by local
 // programs do not count, so that they do not delay the clients. After an error it reports true.
 func (c *changes) byServer() bool {
-	fd := int(c.file.Fd())
+	if c.group == nil {
+		return true
+	}
+	fd := int(c.group.Fd())
 	// Read only the events that exist now, or a busy program could keep the loop going. FIONREAD counts
 	// FAN_EVENT_METADATA_LEN for each event, whatever its length.
 	size, err := unix.IoctlGetUint32(fd, unix.TIOCINQ)
 	if err != nil {
 		return true
 	}
-	found := false
+	found := c.mountsChanged() // a new volume has no events until a sync has added it to the group
 	checked := map[uint32]bool{}
 	for pending := int(size) / unix.FAN_EVENT_METADATA_LEN; pending > 0; {
-		if !readable(fd, 0) {
+		if !readable(0, fd) {
 			break
 		}
 		n, err := unix.Read(fd, c.buffer)

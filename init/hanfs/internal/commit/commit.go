@@ -6,13 +6,12 @@
 // fanotify event for a change before it sends the reply. So each reply waits in a queue of netfilter. If there are
 // events when it arrives, the volumes are synced first.
 //
-// No failure may hold a reply for long, because the server would then expire the client's lease, and with it the
-// client's locks. So replies pass in each of these cases:
+// No time limit and no failure releases a reply. A node whose disk hangs is about to reset itself, so a reply that
+// passed then would report a change that is lost.
 //
-//   - The committer, which is the process that reads the queue, ends. The rule then lets all packets pass.
-//   - The committer hangs or is stopped. A timer of the kernel then kills it.
-//   - A sync takes too long. Only the syncer, a child of the committer, touches the volumes. So the committer can
-//     always release the replies, and can always be killed.
+// The committer is the process that reads the queue. While there is none, the kernel drops the replies, and TCP sends
+// them again later. The syncer is its child, and only the syncer touches the volumes. So the committer keeps working
+// while a disk hangs, and can always be killed.
 package commit
 
 import (
@@ -20,7 +19,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"strconv"
 	"syscall"
 	"time"
 
@@ -30,10 +28,9 @@ import (
 // Name is the name of the committer's process.
 const Name = "hanfs-commit"
 
-// Command returns the command of a committer for the volumes of dirs. lease is the lease time of the server's
-// clients, in seconds. The committer records its State in the file state, and ends when that file is removed.
-func Command(state *os.File, lease int, dirs []string) *exec.Cmd {
-	cmd := reexec.Command(Name, append([]string{strconv.Itoa(lease)}, dirs...)...)
+// Command returns the command of a committer. It records its State in the file state, and ends when that file is removed.
+func Command(state *os.File, config Config) *exec.Cmd {
+	cmd := reexec.Command(Name, config.Args()...)
 	cmd.Stdout = state
 	cmd.Dir = "/"
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // it outlives a monitor that has started it
@@ -42,134 +39,144 @@ func Command(state *os.File, lease int, dirs []string) *exec.Cmd {
 
 func init() {
 	reexec.Register(Name, func(args []string) error {
-		if len(args) < 2 {
-			return errors.New(Name + " needs a lease time and a directory")
-		}
-		lease, err := strconv.Atoi(args[0])
+		config, err := parseConfig(args)
 		if err != nil {
 			return err
 		}
 		reexec.CloseInherited()
 		state := stateFile{os.Stdout}
-		err = run(state, time.Duration(lease)*time.Second, args[1:])
-		if errors.Is(err, ErrUnsupported) {
+		switch err := run(state, config); {
+		case errors.Is(err, ErrUnsupported):
 			return state.set(Unsupported)
+		case errors.Is(err, errStopped):
+			return Remove()
+		default:
+			return err
 		}
-		return err
 	})
 }
 
-// idleInterval is the longest wait for a reply. After it, the committer resets its watchdog and looks at its file.
+// errStopped means that the state file was removed, as by the stop of a version that has no committer.
+var errStopped = errors.New("the package was stopped")
+
+// idleInterval is the longest time between two looks at the state file.
 const idleInterval = time.Second
 
 // committer is the state of the process that reads the queue.
 type committer struct {
+	config  Config
 	queue   *queue
 	rule    *rule
 	changes *changes
 	syncer  *syncer
 	state   stateFile
-
-	overdue bool // a sync has missed its deadline, and has not finished yet
 }
 
-func run(state stateFile, lease time.Duration, dirs []string) error {
+func run(state stateFile, config Config) (err error) {
 	if err := Probe(); err != nil {
 		return err
 	}
-	changes, err := openChanges()
-	if err != nil {
+	c := committer{config: config, state: state}
+	if c.queue, err = openQueue(); err != nil {
 		return err
 	}
-	// This can wait for a stalled volume, so it comes before the rule.
-	syncer, err := startSyncer(changes.file, dirs)
-	if err != nil {
+	// The rule comes before the volumes, which may hang already.
+	if c.rule, err = addRule(c.queue.number, config.Addresses); err != nil {
 		return err
 	}
-	queue, err := openQueue()
-	if err != nil {
+	if err := state.set(Waiting); err != nil {
 		return err
 	}
-	// A client has renewed its lease with its last request. Both limits leave it time for the next one.
-	holdLimit := lease / 2
-	watchdog, err := startWatchdog(lease * 3 / 4)
-	if err != nil {
+	if c.changes, err = openChanges(len(config.Crossmnt) > 0); err != nil {
 		return err
 	}
-	rule, err := addRule(queue.number)
-	if err != nil {
+	if c.syncer, err = startSyncer(c.changes.group, config); err != nil {
 		return err
 	}
-	defer func() { _ = RemoveRule() }() // a rule that stays is harmless
+	// The changes since the end of the previous committer have left no events.
+	if err := c.sync(); err != nil {
+		return err
+	}
 	if err := state.set(Holding); err != nil {
 		return err
 	}
-	c := committer{queue: queue, rule: rule, changes: changes, syncer: syncer, state: state}
-	return c.serve(holdLimit, watchdog)
-}
-
-// serve releases replies until the state file is removed, as by the stop of a version that has no committer.
-func (c *committer) serve(holdLimit time.Duration, watchdog watchdog) error {
-	oldest := time.Now() // no reply in the queue is older
-	for !c.state.removed() {
-		if err := watchdog.reset(); err != nil {
-			return err
-		}
-		if err := c.rule.restore(); err != nil {
-			return err
-		}
-		if !readable(c.queue.fd, 0) {
-			readable(c.queue.fd, idleInterval)
-			oldest = time.Now()
-		}
-		deadline := oldest.Add(holdLimit)
-		oldest = time.Now()
-		// Read the queue before the events. Otherwise a reply could be released whose event has not been read.
-		last, err := c.queue.receive()
-		if err != nil {
-			return err
-		}
-		if err := c.pollSyncer(); err != nil {
-			return err
-		}
-		if last == nil {
-			continue
-		}
-		if err := c.commit(deadline); err != nil {
-			return err
-		}
-		if err := c.queue.releaseUpTo(last); err != nil {
+	for {
+		if err := c.releaseBatch(); err != nil {
 			return err
 		}
 	}
-	return nil
 }
 
-// pollSyncer notices that an overdue sync has finished, or that the syncer has ended. It does not wait.
-func (c *committer) pollSyncer() error {
-	finished, err := c.syncer.await(0)
-	if err != nil || !finished {
+// releaseBatch waits for replies, and releases them when their changes are on the disk.
+func (c *committer) releaseBatch() error {
+	if err := c.wait(c.queue.fd); err != nil {
 		return err
 	}
-	c.overdue = false
-	return c.state.set(Holding)
+	if _, err := c.syncer.finished(); err != nil { // it has ended
+		return err
+	}
+	// Read the queue before the events. Otherwise a reply could be released whose event has not been read.
+	last, err := c.queue.receive()
+	if err != nil || last == nil {
+		return err
+	}
+	if c.changes.byServer() || !c.syncer.watchesAll {
+		if err := c.sync(); err != nil {
+			return err
+		}
+	}
+	return c.queue.releaseUpTo(last)
 }
 
-// commit returns when the server's changes are on the disk, or at the deadline.
-func (c *committer) commit(deadline time.Time) error {
-	if c.overdue {
-		return nil // the events stay unread, so the next sync covers them
+// wait waits until a descriptor has input, for idleInterval at most. It restores the rule as soon as the firewall changes.
+func (c *committer) wait(fd int) error {
+	readable(idleInterval, fd, c.rule.notices)
+	if c.state.removed() {
+		return errStopped
 	}
-	if !c.changes.byServer() {
-		return nil
-	}
+	return c.rule.restore()
+}
+
+// sync returns when the volumes are synced, however long that takes.
+func (c *committer) sync() error {
 	if err := c.syncer.request(); err != nil {
 		return fmt.Errorf("ask %s for a sync: %w", syncerName, err)
 	}
-	finished, err := c.syncer.await(time.Until(deadline))
-	if err != nil || finished {
+	// A client can need half a lease to connect again, so this leaves a quarter in reserve.
+	abortInterval := time.Duration(c.config.Lease) * time.Second / 4
+	nextAbort := time.Now().Add(abortInterval)
+	slow := false
+	for {
+		if err := c.wait(c.syncer.fd); err != nil {
+			return err
+		}
+		switch finished, err := c.syncer.finished(); {
+		case err != nil:
+			return err
+		case finished && slow:
+			return c.state.set(Holding)
+		case finished:
+			return nil
+		case time.Now().After(nextAbort):
+			slow = true
+			if err := c.state.set(Waiting); err != nil {
+				return err
+			}
+			renewLeases(c.config.NFSv3)
+			nextAbort = time.Now().Add(abortInterval)
+		}
+	}
+}
+
+// Remove removes the rule, after the server and its committer have stopped. The closed connections of the server still
+// try to send their replies, which no sync has covered. So Remove aborts them first, and leaves the rule if it cannot.
+func Remove() error {
+	held, err := heldConnections()
+	if err != nil {
 		return err
 	}
-	c.overdue = true
-	return c.state.set(Overdue)
+	if err := abort(held); err != nil {
+		return err
+	}
+	return removeRule()
 }

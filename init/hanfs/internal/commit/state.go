@@ -14,16 +14,23 @@ import (
 // State is what a committer has recorded last. It may have ended since.
 type State string
 
-// A committer begins with Starting. Unsupported or Holding follows, and Holding alternates with Overdue.
+// The first committer of a server begins with Starting. Unsupported or Waiting follows, and Waiting alternates with Holding.
 const (
-	Starting    State = "starting"    // replies pass until the volumes are watched
+	Starting    State = "starting"    // there is no rule yet, so replies pass
 	Unsupported State = "unsupported" // the committer has ended with ErrUnsupported
-	Holding     State = "holding"     // replies wait for their changes
-	Overdue     State = "overdue"     // replies pass until a slow sync has finished
+	Waiting     State = "waiting"     // all replies wait for the first sync, or for a slow one
+	Holding     State = "holding"     // replies pass as soon as their changes are on the disk
 )
 
-// NewState creates the state file for a committer. A previous committer with that path ends.
+// HasRule reports whether the rule was added, so that replies pass only through a committer.
+func (s State) HasRule() bool { return s == Waiting || s == Holding }
+
+// NewState creates the state file for a committer. A previous committer with that path ends, but its rule stays.
 func NewState(path string) (*os.File, error) {
+	first := Starting
+	if ReadState(path).HasRule() {
+		first = Waiting
+	}
 	if err := os.RemoveAll(path); err != nil {
 		return nil, err
 	}
@@ -32,7 +39,7 @@ func NewState(path string) (*os.File, error) {
 		return nil, err
 	}
 	// The mode must not depend on the umask, because hanfs check needs no root.
-	if err := errors.Join(f.Chmod(0o644), stateFile{f}.set(Starting)); err != nil {
+	if err := errors.Join(f.Chmod(0o644), stateFile{f}.set(first)); err != nil {
 		f.Close()
 		return nil, err
 	}

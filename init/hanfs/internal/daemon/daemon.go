@@ -56,6 +56,12 @@ func (d Daemon) Exists() bool { return d.state() != "" }
 // Runs reports whether the daemon exists, and is not halted by a signal (state T) or a debugger (state t).
 func (d Daemon) Runs() bool { return !slices.Contains([]string{"", "T", "t"}, d.state()) }
 
+// Args returns the arguments of the daemon's process, without its name.
+func (d Daemon) Args() []string {
+	line, _ := os.ReadFile(process(d.pid()) + "/cmdline") // it may have ended
+	return strings.Split(strings.TrimSuffix(string(line), "\x00"), "\x00")[1:]
+}
+
 // Start starts the daemon, and returns when ready reports that it works.
 func (d Daemon) Start(cmd *exec.Cmd, ready func(Daemon) bool) error {
 	if cmd.Stdout == nil {

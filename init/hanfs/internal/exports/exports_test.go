@@ -121,10 +121,8 @@ func TestTable(t *testing.T) {
 				"CONF:2: one" + nested + "CONF:2: three" + nested},
 		{`/srv/a "one"(rw,sec="sys") "*"`, "/srv/a one(,rw,sec=sys+)\n/srv/a *(+)\n"},
 		{"/srv/a @lab+2(mp=) [fe80::1%eth0] 10.0.0.0/255.0.255.0", "/srv/a @lab+2(,mp=+)\n/srv/a fe80::1%eth0(+)\n/srv/a 10.0.0.0/255.0.255.0(+)\n"},
-		// exportfs skips the first two, and the other clients must not lose the package for that.
-		{"/srv/a one,two 192.0.2.300 192.168.001.005", "/srv/a one,two(+)\n/srv/a 192.0.2.300(+)\n/srv/a 192.168.001.005(+)\n" +
-			"CONF:1: one,two is not a host name: separate clients with spaces, each with its own options\n" +
-			"CONF:1: 192.0.2.300" + notAddress + "CONF:1: 192.168.001.005" + notAddress},
+		{"/srv/a 192.168.001.005", "/srv/a 192.168.001.005(+)\nCONF:1: 192.168.001.005" + notAddress},
+		{"/srv/a not-yet_known.example. bücher", "/srv/a not-yet_known.example.(+)\n/srv/a bücher(+)\n"},
 		{"/srv/a *(ro) one(rw,sec=sys) two(rw,sec=krb5:sys) three(rw,anonuid=33) four(rw,sec=krb5)",
 			"/srv/a *(,ro+)\n/srv/a one(,rw,sec=sys+)\n/srv/a two(,rw,sec=krb5:sys+)\n/srv/a three(,rw,anonuid=33+)\n/srv/a four(,rw,sec=krb5+)\n" +
 				"CONF:1: four" + restricted},
@@ -176,9 +174,85 @@ func TestErrors(t *testing.T) {
 		"/srv/a 192.0.2.010(rw)":     "is not an IP address", // 192.0.2.8 to the C library
 		"/srv/a 192.0.2(rw)":         "is not an IP address", // 192.0.0.2
 	} {
-		if got, ok := exportLines(value); ok || !strings.HasPrefix(got, "CONF:1: ") || !strings.Contains(got, want) {
+		if got, ok := exportLines(value); ok || !strings.HasPrefix(got, "CONF:1: ") && !strings.HasPrefix(got, "line 1 of CONF ") || !strings.Contains(got, want) {
 			t.Errorf("%q: want an error with %q, got\n%s", value, want, got)
 		}
+	}
+}
+
+// TestSkippedLines: a line is not served if it would export another directory, or has a word that cannot be a client.
+func TestSkippedLines(t *testing.T) {
+	dir := t.TempDir()
+	for _, name := range []string{"projects", "projects public", "two  spaces", "my old files/sub", "line\nbreak"} {
+		if err := os.MkdirAll(dir+"/"+name, 0o755); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := os.Symlink("line\nbreak", dir+"/link"); err != nil {
+		t.Fatal(err)
+	}
+	for value, want := range map[string]string{
+		"/projects public 192.0.2.5(rw,fsid=0)": `projects public" has a space`,
+		"/projects public 192.0.2.0/24(rw)":     "has a space",
+		"/projects public":                      "has a space",
+		"/two  spaces one(rw)":                  `two  spaces" has a space`,
+		"/my old files/sub one(rw)":             "has a space",
+		"/link one(rw)":                         "line break",
+		"/home 192.0.2.5,192.0.2.6(rw)":         "separate clients with spaces",
+		"/home one(rw) *.a;*.b(rw)":             "separate clients with spaces",
+		"/home 10.0.0.0/8,192.0.2.0/24(rw)":     "separate clients with spaces",
+		"/home 192.0.2.0/24 rw":                 "is an option",
+		"/home $NET(rw)":                        "is a variable",
+		"/home 192.0.2.300":                     "is not an IP address",
+		"/home 192.0.2.5-9":                     "is not an IP address",
+		"/home 192.0.2.010":                     "is not an IP address",
+		"/home 192.0.2.0/33":                    "is not a network",
+		"/home one:rw":                          "neither a host name nor an address",
+		"/projects other public":                "",
+		"/projects publication one":             "",
+	} {
+		list, err := parse("/srv/a one(fsid=1)", dir+value)
+		if err != nil {
+			t.Errorf("%s: %v", value, err)
+			continue
+		}
+		table := list.Table(false, nil)
+		if want == "" && (len(list.Skipped) > 0 || table.Len() != 3) {
+			t.Errorf("%s: skipped %v, and the table is\n%s", value, list.Skipped, table)
+		}
+		if want != "" && (len(list.Skipped) != 1 || !strings.Contains(list.Skipped[0].Problem, want) || table != "/srv/a one(no_subtree_check,fsid=1)\n") {
+			t.Errorf("%s: want %q, got %v and the table\n%s", value, want, list.Skipped, table)
+		}
+	}
+}
+
+// TestSkipGivesNoAccess: a skipped line may have restricted a machine that another line admits.
+func TestSkipGivesNoAccess(t *testing.T) {
+	list, err := parse("/srv/a *(rw)", "/srv/a 192.0.2.7(ro) 192.0.2.8(rw,no_root_squash) a,b(ro)")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := list.Table(false, nil).Clients("/srv/a"); !slices.Equal(got, []string{"*", "192.0.2.7"}) {
+		t.Errorf("the clients are %q", got)
+	}
+	if got, ok := exportLines("/srv/a *(rw)", "/srv/a 192.0.2.010(ro)"); ok {
+		t.Errorf("a machine that was meant to read can write:\n%s", got)
+	}
+}
+
+func TestListed(t *testing.T) {
+	table := Listed("/srv/a  *(rw)\n/srv/a b  one(rw)\n/srv/c  d (old)  two(ro)\n" + `/srv/e\040f\134g  three(ro)`)
+	for dir, want := range map[string]string{"/srv/a": "*", "/srv/a b": "one", "/srv/c  d (old)": "two", `/srv/e f\g`: "three"} {
+		if got := table.Clients(ListedPath(dir)); !slices.Equal(got, []string{want}) {
+			t.Errorf("%s has the clients %q", dir, got)
+		}
+	}
+}
+
+func TestCrossmnt(t *testing.T) {
+	table := Table("/a *(ro)\n/a one(rw,crossmnt)\n/b *(nocrossmnt)\n/c 192.0.2.1/32(crossmnt,ro) # web\n/crossmnt *(ro)\n")
+	if got := table.Crossmnt(); !slices.Equal(got, []string{"/a", "/c"}) {
+		t.Errorf("got %q", got)
 	}
 }
 

@@ -188,7 +188,12 @@ func (n Namespace) addLinks(addresses []string) error {
 		links = append(links, link)
 		// ipvlan shares the hardware address of the node's interface. That matters because a virtual machine is
 		// often allowed only one.
-		if err := ip("link", "add", "link", link, "name", link, "netns", n.Path("net"), "type", "ipvlan", "mode", "l2"); err != nil {
+		// It gets its name afterwards, because older kernels refuse a name that the machine's own namespace has.
+		const temporary = "hanfs-new"
+		if err := ip("link", "add", "link", link, "name", temporary, "netns", n.Path("net"), "type", "ipvlan", "mode", "l2"); err != nil {
+			return err
+		}
+		if err := n.inNetwork(func() error { return ip("link", "set", "dev", temporary, "name", link) }); err != nil {
 			return err
 		}
 		for _, family := range []string{"-4", "-6"} {

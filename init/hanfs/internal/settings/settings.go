@@ -27,6 +27,7 @@ type Settings struct {
 
 	Addresses []string // ADDRESS[/LENGTH][@INTERFACE]
 	Exports   []Export
+	Skipped   []int  // the numbers of the EXPORT lines that are not served; package exports finds them
 	State     string // the directory on the shared volume that has the lock and the lists of clients
 	Scope     string // the name by which clients know the server
 	Grace     int    // how long clients can reclaim their locks after a start, in seconds
@@ -107,12 +108,12 @@ type SyntaxError struct {
 	Partial *Settings // has the EXPORT lines without errors, for further checks
 }
 
-// Directories returns each exported directory once.
+// Directories returns each exported directory once, without those of the skipped lines.
 func (s *Settings) Directories() []string {
 	var all []string
 	seen := map[string]bool{}
 	for _, e := range s.Exports {
-		if !seen[e.Directory] {
+		if !seen[e.Directory] && !slices.Contains(s.Skipped, e.Line) {
 			seen[e.Directory] = true
 			all = append(all, e.Directory)
 		}
