@@ -27,23 +27,29 @@ func TestAccess(t *testing.T) {
 // being served. The link that the message advises works.
 func skippedLines(t *testing.T, server, client *lab.Node) {
 	export := func(lines string) {
-		server.WriteFile("/etc/hanfs/nfs.conf", []byte(strings.Replace(settings, "/srv/data/home", "/srv/data/public", 1)+lines), 0o644)
+		server.WriteFile("/etc/hanfs/nfs.conf", []byte(strings.Replace(settings, "/srv/data/home", "/srv/data/shared", 1)+lines), 0o644)
 	}
-	server.MustShell("cd /srv/data && mkdir projects 'projects public' && touch 'projects public/notes' && ln -s 'projects public' public")
+	server.MustShell("cd /srv/data && mkdir projects 'projects public' && touch 'projects public/notes' && ln -s 'projects public' shared")
 	export("EXPORT=/srv/data/projects public 192.0.2.5(rw)\nEXPORT=/srv/data/home 192.0.2.5,192.0.2.6(rw)\n")
 	for _, why := range []string{`"/srv/data/projects public" has a space`, "separate clients with spaces"} {
 		refused(t, server, "hanfs check nfs", why)
 		says(t, server, "CLINIT_GROUP=nfs hanfs check nfs && hanfs start nfs", why)
 	}
-	const only = `[ "$(exportfs -s | sed 's/  .*//; s/.040/ /')" = '/srv/data/projects public' ]`
-	server.MustShell(only)
+	onlyPublic := func() {
+		t.Helper()
+		list := strings.ReplaceAll(server.MustRun("exportfs", "-s").Stdout, `\040`, " ")
+		if !strings.HasPrefix(list, "/srv/data/projects public ") || strings.Count(list, "\n") != 1 {
+			t.Errorf("the exports are %q", list)
+		}
+	}
+	onlyPublic()
 	mount(client)
 	client.MustShell("ls /mnt/notes && umount /mnt")
 
 	// A typing error takes no directory away from a server that runs.
-	export("EXPORT=/srv/data/public a,b(rw)\nEXPORT=/srv/data/home *\n")
+	export("EXPORT=/srv/data/shared a,b(rw)\nEXPORT=/srv/data/home *\n")
 	refused(t, server, "hanfs start nfs", "still served with its previous exports")
-	server.MustShell(only)
+	onlyPublic()
 	export("")
 	server.MustShell("hanfs check nfs && hanfs stop nfs && hanfs start nfs && hanfs stop nfs")
 }
