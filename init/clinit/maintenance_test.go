@@ -79,6 +79,8 @@ func TestDrainSafely(t *testing.T) {
 		t.Fatalf("the group fails on the other node, and the drain returns %v", err)
 	}
 	eventually(t, "the group is back", a.serves("web"))
+	// A node remembers where a group came from only if it has seen that owner, which takes a poll.
+	eventually(t, "node1 knows the owner", func() bool { return b.group("web").Node == "node0" })
 
 	do(t, b.client.Clear(b.context(), "web"))
 	do(t, b.client.DrainSafely(b.context(), "node0"))
