@@ -259,7 +259,7 @@ func silentNodeFix(node string) string {
 func downNodeFix(f fence.Report, node string) string {
 	for _, d := range f.Disks {
 		if d.State == fence.Protected {
-			return d.Name + " is reserved, so " + node + " needs the package o2cb to write to it; " + silentNodeFix(node)
+			return silentNodeFix(node) + "; if that command is missing, " + node + " needs the package o2cb, because " + d.Name + " is reserved"
 		}
 	}
 	return silentNodeFix(node)

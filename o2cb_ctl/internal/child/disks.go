@@ -11,8 +11,8 @@ import (
 	"github.com/o2cb-go/o2cb/internal/sys/rootpath"
 	"github.com/o2cb-go/o2cb/libo2cb"
 	"github.com/o2cb-go/o2cb/libo2cb/beat"
-	"github.com/o2cb-go/o2cb/libo2cb/reset"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
+	"github.com/o2cb-go/o2cb/libo2cb/reset"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
 )
 

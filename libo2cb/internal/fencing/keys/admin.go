@@ -194,7 +194,7 @@ func checkClear(ctx context.Context, v *diskView) error {
 			return err
 		}
 		if len(users) > 0 && v.cluster != nil {
-			return fmt.Errorf("node %s uses a volume on %s; unmount it there, or add --force if that node is off",
+			return fmt.Errorf("node %s uses a volume on %s; unmount it there, or add --force if that node is off or has booted since",
 				strings.Join(host.Names(v.cluster, users), ", "), v.disk.Name)
 		}
 		if len(users) > 0 {
@@ -209,7 +209,7 @@ func checkClear(ctx context.Context, v *diskView) error {
 		return err
 	}
 	if len(names) > 0 {
-		return fmt.Errorf("node %s was fenced on %s and has not come back; if it is off, and not only paused, add --force",
+		return fmt.Errorf("node %s was fenced on %s and has not come back to that disk; if it is off or has booted since, add --force",
 			strings.Join(names, ", "), v.disk.Name)
 	}
 	return nil
