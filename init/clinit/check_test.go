@@ -43,7 +43,8 @@ func TestRestartPolicy(t *testing.T) {
 		command, setting string
 		warnings         int
 	}{
-		{up + clustered, "restart: always", 0},
+		{up + "\nshop:b:stop,:wait:docker compose -f FILE down" + clustered, "restart: always", 0},
+		{up + clustered, "restart: always", 1},
 		{"docker run --restart always --name web nginx" + clustered, "", 0},
 		{"docker run --restart always --name $NAME nginx" + clustered, "", 1},
 		{"docker -H /other.sock run --restart always --name web nginx" + clustered, "", 1},

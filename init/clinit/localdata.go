@@ -52,6 +52,9 @@ func (d *daemon) auditRequest() standby.Request {
 	r.SharedStamps = make(map[string]bool)
 	isNew := func(r engine.Run) bool { return r.Mode != string(cltab.Check) && time.Since(r.Since) < startupTime }
 	for _, g := range d.engine.Groups() {
+		if g.Starting {
+			r.Waiting = append(r.Waiting, g.Name)
+		}
 		if !d.servesHere(g) {
 			continue
 		}

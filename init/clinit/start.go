@@ -132,6 +132,7 @@ func (d *daemon) setUpEngine(saved *state) error {
 		return err
 	}
 	options := engine.Options{
+		Node:       d.node,
 		Log:        d.Log,
 		Now:        time.Now,
 		Private:    d.private,

@@ -278,6 +278,7 @@ func (g *Group) startRun(r *Run, now time.Time) {
 		Line:    r.Line,
 		Phase:   Begun,
 		Since:   now,
+		Began:   now,
 		Quick:   r.Quick,
 		Repeat:  r.ID != 0,
 		Up:      r.Up,

@@ -20,6 +20,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/internal/mounts/fstab"
+	"github.com/o2cb-go/o2cb/internal/sys/lazy"
 	"github.com/o2cb-go/o2cb/internal/sys/patience"
 	"github.com/o2cb-go/o2cb/internal/sys/procfs"
 )
@@ -37,7 +38,15 @@ func Confirmation(table *cltab.Table, group, folder string) string {
 	for n := 2; slices.ContainsFunc(table.Group(group), func(l cltab.Line) bool { return l.Tag == tag }); n++ {
 		tag = Tag + "-" + strconv.Itoa(n)
 	}
-	return cltab.Line{Group: group, Tag: tag, Levels: Levels, Mode: cltab.Off, Command: folder}.String()
+	return cltab.Line{Group: group, Tag: tag, Levels: Levels, Mode: cltab.Off, Command: lastingName(folder)}.String()
+}
+
+var anonymousVolume = lazy.Regexp(`/volumes/[0-9a-f]{64}(?:/.*)?$`)
+
+// lastingName returns the name by which a path is confirmed. An anonymous volume of Docker gets a new random name with
+// each new container, so all of them have one name here.
+func lastingName(path string) string {
+	return anonymousVolume().ReplaceAllString(path, "/volumes/ANONYMOUS")
 }
 
 // IsConfirmation reports whether a line names a disposable folder.
@@ -51,7 +60,9 @@ func Unconfirmed(table *cltab.Table, group string, paths []string) []string {
 	for _, l := range table.Lines {
 		if l.Group == group && IsConfirmation(l) {
 			folder := filepath.Clean(cltab.CutComment(l.Command))
-			paths = slices.DeleteFunc(paths, func(path string) bool { return procfs.Within(path, folder) })
+			paths = slices.DeleteFunc(paths, func(path string) bool {
+				return procfs.Within(path, folder) || lastingName(path) == folder
+			})
 		}
 	}
 	return paths

@@ -295,3 +295,13 @@ func TestDirectIO(t *testing.T) {
 		}
 	}
 }
+
+// TestAnonymousVolume: the advised line also holds for the volume of the next container, but not for a named volume.
+func TestAnonymousVolume(t *testing.T) {
+	const line, named = "db:a::respawn:server\n", "/var/lib/docker/volumes/carts/_data"
+	volume := func(digit string) string { return "/var/lib/docker/volumes/" + strings.Repeat(digit, 64) + "/_data" }
+	table := parse(t, line+Confirmation(parse(t, line), "db", volume("a")))
+	if left := Unconfirmed(table, "db", []string{volume("a"), volume("1"), named}); len(left) != 1 || left[0] != named {
+		t.Errorf("%q are not confirmed by:\n%s", left, table)
+	}
+}

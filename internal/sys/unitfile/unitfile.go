@@ -33,6 +33,7 @@ type Unit struct {
 	root  string
 	words map[string][]string // the words of all assignments, by "Section.Key"
 	last  map[string]Setting  // the last assignment, by "Section.Key"
+	all   map[string][]string // the values of all assignments, by "Section.Key"
 }
 
 // Read reads a unit below root. A missing or masked unit has no settings.
@@ -67,12 +68,16 @@ type Setting struct{ Value, File string }
 // Last returns the last assignment of a setting, such as "Mount.Type". It returns the zero value if the setting is unset.
 func (u Unit) Last(key string) Setting { return u.last[key] }
 
+// All returns the values of all assignments of a list, such as "Service.ExecStart".
+func (u Unit) All(key string) []string { return slices.Clone(u.all[key]) }
+
 // Words returns the words of all assignments of a list, such as "Service.Environment", without double quotes.
 func (u Unit) Words(key string) []string { return slices.Clone(u.words[key]) }
 
 // read reads a unit from dirs, which are in the order of their precedence. For generated, see ReadGenerated.
 func read(root, name string, dirs []string, generated bool) Unit {
 	u := Unit{Name: name, root: root, words: make(map[string][]string), last: make(map[string]Setting)}
+	u.all = make(map[string][]string)
 	// Look under the unit's own name, then that of its template, and then that of its type, as in mount.d.
 	names := []string{name}
 	if prefix, instance := split(name); instance != "" {
@@ -142,8 +147,10 @@ func (u *Unit) parse(path string) {
 			section = strings.Trim(line, "[]")
 		case isSetting && value == "": // an empty assignment resets the setting
 			u.words[key], u.last[key] = nil, Setting{}
+			u.all[key] = nil
 		case isSetting:
 			u.last[key] = Setting{strings.TrimSpace(value), path}
+			u.all[key] = append(u.all[key], strings.TrimSpace(value))
 			u.words[key] = append(u.words[key], strings.Fields(expand.Replace(value))...)
 		}
 	}

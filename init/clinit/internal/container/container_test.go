@@ -21,8 +21,9 @@ import (
 func TestOf(t *testing.T) {
 	root := t.TempDir()
 	fixture.Write(t, root+"/etc/systemd/system", map[string]string{
-		"app@.service": "[Service]\nWorkingDirectory=/srv/%i\nExecStart=/usr/bin/docker compose up -d\n",
-		"own.service":  "[Service]\nUser=ann\nExecStart=/usr/bin/docker start db\n",
+		"app@.service": "[Service]\nWorkingDirectory=/srv/%i\nExecStart=/usr/bin/docker compose up -d\nExecStart=/bin/sleep 5\n" +
+			"ExecStop=/usr/bin/docker compose down\n",
+		"own.service": "[Service]\nUser=ann\nExecStart=/usr/bin/docker start db\n",
 	})
 	for command, want := range map[string]Ref{
 		`docker run -d --restart always -e A=$(hostname -s) --name db box sh -c "a; b"`: {Name: "db"},
@@ -46,7 +47,10 @@ func TestOf(t *testing.T) {
 		"docker compose -p $P -f /a.yml up -d": {},
 		"unit:own.service":                     {},
 	} {
-		refs, _ := Of(root, cltab.Line{Mode: cltab.Once, Command: command})
+		table := &cltab.Table{Lines: []cltab.Line{{Mode: cltab.Once, Command: command}, {Mode: cltab.Wait, Levels: "stop,",
+			Command: "docker stop db; docker compose -f /srv/a.yml down; cd '/srv/my shop'; docker compose down; " +
+				"docker compose -p shop -f /srv/shop/c.yml down"}}}
+		refs := Of(root, table, table.Lines[0]).Refs
 		if len(refs) > 1 || append(refs, Ref{})[0] != want {
 			t.Errorf("%s: got %#v, want %#v", command, refs, want)
 		}
@@ -179,8 +183,8 @@ func TestOnlyOwnContainers(t *testing.T) {
 	compose("job", "shop", "/srv/shop/c.yml", "oneoff", "True")
 	compose("agent", "shop", "/srv/shop/c.yml")
 	compose("shared", "shop", "/srv/shop/c.yml")
-	settle(t, e.keeper(), Claim{Ref{Name: "db"}, Forbidden}, Claim{Ref{Name: "stopped"}, Forbidden},
-		Claim{Ref{Files: "/srv/shop/c.yml"}, Forbidden}, Claim{Ref{Name: "agent"}, Local}, Claim{Ref{Name: "shared"}, Allowed})
+	settle(t, e.keeper(), Claim{Ref: Ref{Name: "db"}, Role: Forbidden}, Claim{Ref: Ref{Name: "stopped"}, Role: Forbidden},
+		Claim{Ref: Ref{Files: "/srv/shop/c.yml"}, Role: Forbidden}, Claim{Ref: Ref{Name: "agent"}, Role: Local}, Claim{Ref: Ref{Name: "shared"}, Role: Allowed})
 	if got := e.names(Container.HasPolicy); got != "db2 test other job agent" {
 		t.Errorf("these have a policy: %s", got)
 	}
@@ -195,8 +199,8 @@ func TestRestart(t *testing.T) {
 	var supervised, allowed []Claim
 	for _, c := range []*Container{e.run("always", always), e.run("none", policy{Name: "no"}), e.run("by-hand", always),
 		e.run("done", policy{Name: "on-failure"}), e.run("once", policy{Name: "on-failure", MaximumRetryCount: 1})} {
-		supervised = append(supervised, Claim{Ref{Name: c.ID}, Supervised})
-		allowed = append(allowed, Claim{Ref{Name: c.ID}, Allowed})
+		supervised = append(supervised, Claim{Ref: Ref{Name: c.ID}, Role: Supervised})
+		allowed = append(allowed, Claim{Ref: Ref{Name: c.ID}, Role: Allowed})
 	}
 	e.exit("by-hand", 0)
 	settle(t, e.keeper(), supervised...)
@@ -220,8 +224,70 @@ func TestStoppedDaemonStaysStopped(t *testing.T) {
 	e := newEngine(t)
 	e.run("db", always)
 	fixture.Write(t, e.root, map[string]string{"run/systemd/system/docker.socket": "[Socket]\nListenStream=/run/docker.sock\n"})
-	settle(t, e.keeper(), Claim{Ref{Name: "db"}, Forbidden})
+	settle(t, e.keeper(), Claim{Ref: Ref{Name: "db"}, Role: Forbidden})
 	if e.running() != "db" {
 		t.Error("the daemon was asked")
+	}
+}
+
+// The first line of each table starts containers. Only those that the group also stops are its own.
+func TestOwnership(t *testing.T) {
+	const file = "/srv/shop/c.yml"
+	expand := strings.NewReplacer("START ", "a:up:run,:wait:", "STOP ", "\na:down:stop,:wait:", "COMPOSE ", "docker compose -f "+file+" ")
+	for text, want := range map[string]struct {
+		ref      Ref
+		complete bool
+	}{
+		"START COMPOSE up -d STOP docker compose -p shop down":       {Ref{Project: "shop", Files: file}, true},
+		"START COMPOSE up -d STOP docker compose -p declared down":   {Ref{Project: "declared", Files: file}, true},
+		"START COMPOSE up -d STOP cd /srv/shop; docker compose down": {Ref{Files: file}, true},
+		"START COMPOSE up": {Ref{Files: file}, true},
+		"START docker start db STOP docker stop -t 5 web db":           {Ref{Name: "db"}, true},
+		"START docker start traefik; COMPOSE up -d STOP COMPOSE down":  {Ref{Files: file}, false},
+		"START COMPOSE up -d STOP COMPOSE stop web":                    {Ref{Files: file, Services: "web"}, false},
+		"START COMPOSE up -d STOP docker compose -f /srv/b/c.yml down": {},
+		"START docker rm -f db; docker run -d --name db box":           {},
+		"START docker start db\nb:down:stop,:wait:docker stop db":      {},
+		"START COMPOSE --profile web up -d STOP COMPOSE down":          {},
+		"START COMPOSE_PROFILES=web COMPOSE up -d STOP COMPOSE down":   {},
+		"START COMPOSE up\nb:up:run,:wait:COMPOSE --profile db up -d":  {},
+	} {
+		table, _ := cltab.Parse("cltab", expand.Replace(text)+"\n")
+		got := Of(t.TempDir(), table, table.Lines[0])
+		if len(got.Refs) > 1 || append(got.Refs, Ref{})[0] != want.ref || got.Complete != want.complete {
+			t.Errorf("%s: got %#v", text, got)
+		}
+	}
+}
+
+// A line does not restart the container of a group that has moved away, nor one that has not run since it began.
+func TestNoRestartOfOthers(t *testing.T) {
+	e := newEngine(t)
+	began := time.Now().Add(-time.Hour)
+	for name, exit := range map[string]time.Duration{"web": time.Minute, "worker": time.Minute, "removed": -time.Minute} {
+		c := e.run(name, always, "project", "shop", "service", name)
+		e.mu.Lock()
+		c.State.FinishedAt = began.Add(exit)
+		e.mu.Unlock()
+	}
+	project := Claim{Ref: Ref{Project: "shop"}, Role: Supervised, Began: began}
+	settle(t, e.keeper(), project)
+	for _, name := range []string{"web", "worker", "removed"} {
+		e.exit(name, 1)
+	}
+	settle(t, e.keeper(), project, Claim{Ref: Ref{Project: "shop", Services: "worker"}, Role: Forbidden})
+	if got := e.running(); got != "web" {
+		t.Errorf("these run: %s", got)
+	}
+}
+
+// "docker compose up" may wait for a migration that succeeds only after Docker has restarted it.
+func TestPolicyStaysDuringStart(t *testing.T) {
+	e := newEngine(t)
+	e.run("migrate", policy{Name: "on-failure"})
+	ref := Ref{Name: "migrate"}
+	settle(t, e.keeper(), Claim{Ref: ref, Role: Starting}, Claim{Ref: ref, Role: Forbidden})
+	if e.names(Container.HasPolicy) == "" || e.running() == "" {
+		t.Error("the container has lost its policy, or was stopped")
 	}
 }

@@ -28,6 +28,7 @@ type Role int
 const (
 	Local      Role = iota + 1 // the line is in a local group, so its containers are left alone
 	Allowed                    // they may run, but need not
+	Starting                   // the line is starting them, and may rely on their policies until it ends
 	Supervised                 // the line has started them, so they are restarted after a crash
 	Forbidden                  // they must not run
 )
@@ -35,7 +36,8 @@ const (
 // Claim is the role of some containers.
 type Claim struct {
 	Ref
-	Role Role
+	Role  Role
+	Began time.Time // for Supervised, when the line began
 }
 
 // Keeper removes the restart policies of containers, and finds the containers that have to be started or stopped. Its
@@ -86,7 +88,7 @@ func (k *Keeper) Survey(ctx context.Context, claims []Claim) (due []Claim, err e
 	}
 	k.forgetRemoved(all)
 
-	// Several lines can name one container, each in its own way. A line that may run it wins over one that may not.
+	// Several lines can name one container, each in its own way. If they disagree, it is neither stopped nor restarted.
 	roles := make(map[string][]Role)
 	for _, claim := range claims {
 		for _, c := range found[claim.Ref] {
@@ -99,16 +101,20 @@ func (k *Keeper) Survey(ctx context.Context, claims []Claim) (due []Claim, err e
 			if slices.Contains(roles[c.ID], Local) {
 				continue
 			}
-			if c.HasPolicy() {
+			if c.HasPolicy() && !slices.Contains(roles[c.ID], Starting) {
 				k.failures.Report(k.log.Errorf, "cannot remove the restart policy of the container "+c.Name, k.removePolicy(ctx, c))
 			}
-			forbidden := !slices.Contains(roles[c.ID], Allowed) && !slices.Contains(roles[c.ID], Supervised)
+			forbidden := !slices.ContainsFunc(roles[c.ID], func(r Role) bool { return r != Forbidden })
 			if forbidden {
 				k.mu.Lock()
 				delete(k.restarts, c.ID)
 				k.mu.Unlock()
 			}
-			if forbidden && c.State.Running || claim.Role == Supervised && k.hasCrashed(c) {
+			// With a Forbidden claim, it may have stopped because that line's group runs it on another node now. If it has
+			// not run since the line began, the line does not start it: its service may have left the Compose file.
+			supervised := claim.Role == Supervised && !slices.Contains(roles[c.ID], Forbidden) &&
+				!c.State.FinishedAt.Before(claim.Began)
+			if forbidden && c.State.Running || supervised && k.hasCrashed(c) {
 				result[claim] = append(result[claim], c)
 			}
 		}

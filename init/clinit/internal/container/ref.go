@@ -5,7 +5,8 @@
 // With a restart policy, Docker starts a container at boot, while another node may run the group on the same data. So
 // a [Keeper] removes the policy, and takes over its other task, the restart after a crash. Its rule is to change only
 // containers that provably belong to a group: those that a command of the group names, or that have the labels of the
-// Compose project which such a command starts.
+// Compose project which such a command starts. The group must also stop them, because a start line may just make sure
+// that a container runs which each node has for itself.
 package container
 
 import (
@@ -15,6 +16,7 @@ import (
 	"strings"
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
+	"github.com/o2cb-go/o2cb/init/clinit/group"
 	"github.com/o2cb-go/o2cb/internal/message/tablecmd"
 	"github.com/o2cb-go/o2cb/internal/sys/lazy"
 	"github.com/o2cb-go/o2cb/internal/sys/unitfile"
@@ -45,10 +47,115 @@ func (r Ref) String() string {
 // redirects matches the variables that select another daemon or another project.
 var redirects = lazy.Regexp(`\b(?:DOCKER_(?:HOST|CONTEXT|CONFIG)|COMPOSE_(?:FILE|PROJECT_NAME))\b`)
 
-// Of returns the containers that a line provably starts. complete is false if a call of docker may start others too.
-// The files of units are below root.
-func Of(root string, l cltab.Line) (refs []Ref, complete bool) {
-	p := parser{complete: true}
+// Starts describes the containers that a line starts.
+type Starts struct {
+	Refs     []Ref // those that provably belong to its group
+	Complete bool  // no call of docker starts any others
+
+	Commands []string // the line's command, or those of its unit
+	Files    []string // the Compose files that it may use; some need not exist
+}
+
+// Of returns the containers that a line of a table starts. The files of units are below root.
+func Of(root string, table *cltab.Table, l cltab.Line) Starts {
+	p := parse(root, l)
+	if len(p.starts) == 0 {
+		return p.Starts
+	}
+	stops := p.ends
+	var profiles []Ref
+	for _, other := range table.Lines {
+		o := parse(root, other)
+		profiles = append(profiles, o.profiles...)
+		if other.Group == l.Group && other.Levels.Has(group.StopLevel) {
+			stops = append(stops, o.stops...)
+		}
+	}
+	for _, start := range p.starts {
+		// No label tells the containers of another line's profile from the rest of the project.
+		if start.Services == "" && slices.ContainsFunc(profiles, start.sameProject) {
+			p.Complete = false
+			continue
+		}
+		refs, all := start.stoppedBy(stops)
+		p.Refs = append(p.Refs, refs...)
+		p.Complete = p.Complete && all
+	}
+	return p.Starts
+}
+
+// stoppedBy returns those of the containers of r that some commands stop, and whether these are all.
+func (r Ref) stoppedBy(stops []Ref) (refs []Ref, all bool) {
+	if r.Name != "" {
+		if slices.ContainsFunc(stops, func(stop Ref) bool { return stop.Name == r.Name }) {
+			return []Ref{r}, true
+		}
+		return nil, false
+	}
+	same := slices.DeleteFunc(slices.Clone(stops), func(stop Ref) bool { return !r.sameProject(stop) })
+	if whole := slices.IndexFunc(same, func(stop Ref) bool { return stop.Services == "" }); whole >= 0 {
+		same = same[whole : whole+1]
+	} else if len(same) == 0 && r.Project == "" {
+		// The files may declare the name that a stop uses. The labels of the containers will show that.
+		same = slices.DeleteFunc(slices.Clone(stops), func(stop Ref) bool { return stop.Project == "" || stop.folder() != "" })
+	}
+	for _, stop := range same {
+		part := r
+		part.Project = cmp.Or(r.Project, stop.Project)
+		if stop.Services != "" {
+			isOther := func(name string) bool { return r.Services != "" && !slices.Contains(strings.Fields(r.Services), name) }
+			part.Services = strings.Join(slices.DeleteFunc(strings.Fields(stop.Services), isOther), " ")
+			if part.Services == "" {
+				continue
+			}
+		}
+		all = all || stop.Services == ""
+		if !slices.Contains(refs, part) {
+			refs = append(refs, part)
+		}
+	}
+	return refs, all
+}
+
+// sameProject reports whether two commands of Compose select the same project.
+func (r Ref) sameProject(other Ref) bool {
+	switch {
+	case r.Name != "" || other.Name != "":
+		return false
+	case r.Project != "" || other.Project != "":
+		return cmp.Or(r.Project, defaultProject(r.folder())) == cmp.Or(other.Project, defaultProject(other.folder()))
+	case r.Files != "" && other.Files != "":
+		return r.firstFile() == other.firstFile()
+	}
+	return r.folder() == other.folder()
+}
+
+func (r Ref) firstFile() string {
+	first, _, _ := strings.Cut(r.Files, ",")
+	return first
+}
+
+// folder returns the folder of a project, or "" if only its name is known.
+func (r Ref) folder() string {
+	if r.Files != "" {
+		return filepath.Dir(r.firstFile())
+	}
+	return r.Dir
+}
+
+// parser collects the calls of docker in one line.
+type parser struct {
+	Starts
+	starts   []Ref
+	stops    []Ref // what its commands stop
+	ends     []Ref // what stops with the line itself: by the signal to an attached command, or by a unit's ExecStop=
+	profiles []Ref // the projects of which it starts a profile
+
+	hasProfiles bool // COMPOSE_PROFILES is set
+}
+
+func parse(root string, l cltab.Line) parser {
+	p := parser{Starts: Starts{Complete: true}}
 	switch {
 	case l.Mode == cltab.Off || l.Mode == cltab.Check || l.Mode == cltab.Test || l.Own() != nil:
 	case l.Unit() != "":
@@ -56,20 +163,11 @@ func Of(root string, l cltab.Line) (refs []Ref, complete bool) {
 	default:
 		p.script(l.Command, "")
 	}
-	return p.refs, p.complete
+	return p
 }
 
-type parser struct {
-	refs     []Ref
-	complete bool
-}
-
-// unit reads the ExecStart= of a service. Another user may have a Docker daemon of its own.
+// unit reads the commands of a service.
 func (p *parser) unit(u unitfile.Unit) {
-	user := u.Last("Service.User").Value
-	if user != "" && user != "root" || slices.ContainsFunc(u.Words("Service.Environment"), redirects().MatchString) {
-		return
-	}
 	prefix, instance, _ := strings.Cut(strings.TrimSuffix(u.Name, ".service"), "@")
 	// Any other specifier becomes a variable, whose value is not known.
 	expand := strings.NewReplacer("%i", instance, "%p", prefix, "%n", u.Name,
@@ -78,13 +176,36 @@ func (p *parser) unit(u unitfile.Unit) {
 	if !filepath.IsAbs(dir) || strings.Contains(dir, "$") {
 		dir = ""
 	}
-	p.script(expand(strings.TrimLeft(u.Last("Service.ExecStart").Value, "-+!")), dir)
+	environment := strings.Join(u.Words("Service.Environment"), " ")
+	p.hasProfiles = strings.Contains(environment, profilesVariable)
+	read := func(into *parser, keys ...string) {
+		for _, key := range keys {
+			for _, command := range u.All("Service." + key) {
+				into.script(expand(strings.TrimLeft(command, "-+!")), dir)
+			}
+		}
+	}
+	read(p, "ExecStartPre", "ExecStart", "ExecStartPost")
+	var stop parser
+	read(&stop, "ExecStop", "ExecStopPost")
+	p.ends = append(p.ends, stop.stops...)
+
+	// Another user may have a Docker daemon of its own.
+	if user := u.Last("Service.User").Value; user != "" && user != "root" || redirects().MatchString(environment) {
+		p.starts = nil
+		p.stops = nil
+		p.Complete = false
+	}
 }
+
+const profilesVariable = "COMPOSE_PROFILES"
 
 // script reads a shell command that begins in the folder dir, which is "" if it is not known.
 func (p *parser) script(text, dir string) {
+	p.Commands = append(p.Commands, text)
+	p.hasProfiles = p.hasProfiles || strings.Contains(text, profilesVariable)
 	if redirects().MatchString(text) {
-		p.complete = false
+		p.Complete = false
 		return
 	}
 	for _, c := range tablecmd.Split(text) {
@@ -99,7 +220,7 @@ func (p *parser) script(text, dir string) {
 		case program == "docker":
 			p.docker(args, dir)
 		case slices.ContainsFunc(args, func(w tablecmd.Word) bool { return callsDocker().MatchString(w.Text) }):
-			p.complete = false // as through ssh or runuser
+			p.Complete = false // as through ssh or runuser
 		}
 	}
 }
@@ -138,9 +259,20 @@ func (p *parser) docker(args []tablecmd.Word, dir string) {
 		for _, name := range names {
 			p.addName(name, options.has("-a", "--attach"))
 		}
+	case verb == "stop" || verb == "kill" || verb == "rm":
+		_, names := readOptions(args[1:], stopOptionHasValue)
+		for _, name := range names {
+			if name.Literal {
+				p.stops = append(p.stops, Ref{Name: name.Text})
+			}
+		}
 	case strings.HasPrefix(verb, "-") || !args[0].Literal:
-		p.complete = false // an option can select another daemon
+		p.Complete = false // an option can select another daemon
 	}
+}
+
+func stopOptionHasValue(name string) bool {
+	return slices.Contains([]string{"-t", "--time", "--timeout", "-s", "--signal", "--rmi"}, name)
 }
 
 // isRunFlag reports whether an option of "docker run" has no value.
@@ -152,32 +284,71 @@ func isRunFlag(name string) bool {
 
 func (p *parser) addName(name tablecmd.Word, attached bool) {
 	if !name.Literal {
-		p.complete = false
+		p.Complete = false
 		return
 	}
-	p.refs = append(p.refs, Ref{Name: name.Text, Attached: attached})
+	p.starts = append(p.starts, Ref{Name: name.Text, Attached: attached})
+	if attached {
+		p.ends = append(p.ends, Ref{Name: name.Text})
+	}
 }
 
 func (p *parser) compose(args []tablecmd.Word, dir string) {
 	global, rest := readOptions(args, func(name string) bool {
 		return !slices.Contains([]string{"--compatibility", "--verbose", "--no-ansi", "--all-resources"}, name)
 	})
-	if len(rest) == 0 || rest[0].Literal && rest[0].Text != "up" && rest[0].Text != "start" {
+	if len(rest) == 0 {
 		return
 	}
 	ref, proven := composeRef(global, dir)
-	_, services := readOptions(rest[1:], func(name string) bool {
-		return slices.Contains([]string{"-t", "--timeout", "--wait-timeout", "--scale", "--pull", "--exit-code-from",
-			"--attach", "--no-attach"}, name)
-	})
-	for _, service := range services {
-		ref.Services = strings.TrimSpace(ref.Services + " " + service.Text)
+	switch verb := rest[0].Text; {
+	case !rest[0].Literal:
+		p.Complete = false
+	case verb == "up" || verb == "start":
+		options, services := readOptions(rest[1:], func(name string) bool {
+			return slices.Contains([]string{"-t", "--timeout", "--wait-timeout", "--scale", "--pull", "--exit-code-from",
+				"--attach", "--no-attach"}, name)
+		})
+		ref.Services = joinWords(services)
+		p.Files = append(p.Files, ref.possibleFiles()...)
+		if proven && (p.hasProfiles || global.has("--profile")) {
+			p.profiles = append(p.profiles, ref)
+			proven = false
+		}
+		// Compose also starts the services on which the named ones depend.
+		p.Complete = p.Complete && proven && len(services) == 0
+		if !proven {
+			return
+		}
+		p.starts = append(p.starts, ref)
+		if verb == "up" && !options.has("-d", "--detach", "--wait", "--no-start") {
+			p.ends = append(p.ends, ref)
+		}
+	case proven && slices.Contains([]string{"down", "stop", "kill", "rm"}, verb):
+		// For rm, -s means --stop.
+		_, services := readOptions(rest[1:], func(name string) bool { return verb != "rm" && stopOptionHasValue(name) })
+		ref.Services = joinWords(services)
+		p.stops = append(p.stops, ref)
 	}
-	if proven && rest[0].Literal {
-		p.refs = append(p.refs, ref)
+}
+
+func joinWords(words []tablecmd.Word) string {
+	var texts []string
+	for _, w := range words {
+		texts = append(texts, w.Text)
 	}
-	// Compose also starts the services on which the named ones depend.
-	p.complete = p.complete && proven && rest[0].Literal && len(services) == 0
+	return strings.Join(texts, " ")
+}
+
+// possibleFiles returns the files of a project, or those for which Compose looks in its folder.
+func (r Ref) possibleFiles() (files []string) {
+	if r.Dir == "" {
+		return strings.FieldsFunc(r.Files, func(c rune) bool { return c == ',' })
+	}
+	for _, name := range []string{"compose", "compose.override", "docker-compose", "docker-compose.override"} {
+		files = append(files, filepath.Join(r.Dir, name+".yaml"), filepath.Join(r.Dir, name+".yml"))
+	}
+	return files
 }
 
 // composeRef returns the project that the options of Compose select, and whether that is certain.

@@ -21,12 +21,18 @@ func (e *Engine) containersOf(g *group.Group) []Resource {
 	all := slices.Clone(e.containers[g.Name])
 	for i, r := range all {
 		respawns := r.Containers.Attached && r.Line.Mode == cltab.Respawn // the line ends with its container
+		began, started := g.HasStarted(r.Line)
+		// The lines of several levels can start the same containers.
+		mayRun := func(other Resource) bool { return other.Containers.Ref == r.Containers.Ref && !g.Excludes(other.Line) }
 		switch {
 		case !e.cluster[g.Name]:
 			all[i].Containers.Role = container.Local
-		case g.Excludes(r.Line):
+		case !slices.ContainsFunc(all, mayRun):
 			all[i].Containers.Role = container.Forbidden
-		case g.HasStarted(r.Line) && !g.Frozen && !respawns:
+		case g.IsStarting(r.Line):
+			all[i].Containers.Role = container.Starting
+		case started && !g.Frozen && !respawns:
+			all[i].Containers.Began = began
 			all[i].Containers.Role = container.Supervised
 		default:
 			all[i].Containers.Role = container.Allowed
@@ -42,7 +48,10 @@ func (e *Engine) findContainers(table *cltab.Table) {
 		return
 	}
 	for _, l := range table.Lines {
-		for _, ref := range e.machine.Containers(l) {
+		if !table.Policy(l.Group).Allows(e.Node) {
+			continue // the group never starts a container here, so one with the same name is not its own
+		}
+		for _, ref := range e.machine.Containers(table, l) {
 			r := Resource{Line: l, ID: process.ID{Group: l.Group, Tag: l.Tag}, Containers: container.Claim{Ref: ref}}
 			e.containers[l.Group] = append(e.containers[l.Group], r)
 		}
@@ -82,9 +91,8 @@ const (
 	containerStopTimeout   = 5 * time.Minute
 )
 
-func (h *host) Containers(l cltab.Line) []container.Ref {
-	refs, _ := container.Of("/", l)
-	return refs
+func (h *host) Containers(table *cltab.Table, l cltab.Line) []container.Ref {
+	return container.Of("/", table, l).Refs
 }
 
 func (h *host) RestartContainers(r Resource, done func()) {

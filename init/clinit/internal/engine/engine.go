@@ -30,8 +30,9 @@ import (
 
 // Options connect an engine to its caller.
 type Options struct {
-	Log logrus.FieldLogger
-	Now func() time.Time
+	Node string // the name of this node
+	Log  logrus.FieldLogger
+	Now  func() time.Time
 
 	// Private reports whether the output of the lines must be hidden.
 	Private func() bool

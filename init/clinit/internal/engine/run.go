@@ -241,6 +241,7 @@ type Group struct {
 	LastStop string   // describes the failed line of its last stop; empty if there was none
 	Requests []uint64 // the IDs of the last restarts that an administrator has requested
 
+	Starting      bool      // it waits for a line that starts containers
 	Outdated      bool      // it is frozen, and the table has other lines for it
 	Awaits        string    // the group that it waits for before it starts or stops, if any
 	CheckFailedAt time.Time // when a failed check last stopped the whole group
@@ -303,6 +304,7 @@ func (e *Engine) snapshot(g *group.Group) Group {
 	s.Missing = cmp.Or(g.Missing(), e.missingNFSAddress(g))
 	s.Crashes, s.LastStart = g.Crashes, g.Starts()
 	s.LastStop, s.Requests = g.LastStop, g.Requests
+	s.Starting = slices.ContainsFunc(e.containers[g.Name], func(r Resource) bool { return g.IsStarting(r.Line) })
 	s.Outdated = g.Frozen && g.Last != nil
 	s.Stray, s.Evicting = e.strayNames(g), e.survey.evicting[g.Name]
 	for _, r := range g.Runs {

@@ -7,8 +7,10 @@ package innodb
 import (
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/o2cb-go/o2cb/internal/message/tablecmd"
+	"github.com/o2cb-go/o2cb/internal/sys/lazy"
 )
 
 // Options turn direct I/O off for the tables and for the redo log. On the command line they override the server's
@@ -23,18 +25,29 @@ const Agent = "heartbeat:mysql"
 
 // IsServer reports whether a program is the server, or the script that passes its arguments on to the server.
 func IsServer(path string) bool {
+	if filepath.Base(filepath.Dir(path)) == "init.d" {
+		return false // an init script has the name of its server, but not its options
+	}
 	return slices.Contains([]string{"mariadbd", "mysqld", "mariadbd-safe", "mysqld_safe"}, filepath.Base(path))
 }
 
 // WithOptions returns a shell command with the Options appended to each start of a server.
 func WithOptions(command string) string {
-	for _, c := range slices.Backward(tablecmd.Split(command)) {
-		if startsServer(c.Words) {
+	all := tablecmd.Split(command)
+	hasCase := slices.ContainsFunc(all, func(c tablecmd.Simple) bool { return c.Words[0].Text == "case" })
+	for _, c := range slices.Backward(all) {
+		rest := command[c.End:]
+		isPattern := hasCase && endOfPattern().MatchString(rest)
+		isFunction := strings.HasPrefix(strings.TrimSpace(rest), "(")
+		if startsServer(c.Words) && !isPattern && !isFunction {
 			command = command[:c.End] + " " + Options + command[c.End:]
 		}
 	}
 	return command
 }
+
+// endOfPattern matches what follows a word in a pattern of the shell's case.
+var endOfPattern = lazy.Regexp(`^(?:\s*\|\s*(?:"[^"]*"|'[^']*'|[^\s|;&()])+)*\s*\)`)
 
 func startsServer(words []tablecmd.Word) bool {
 	wrappers := []string{"runuser", "setpriv", "setsid", "sudo", "nice", "ionice", "nohup", "numactl", "taskset"}

@@ -75,8 +75,8 @@ func (m *machine) Forget(process.ID) {}
 func (m *machine) Cgroup() string    { return "/sys/fs/cgroup/clinit" }
 func (m *machine) Complete() bool    { return true }
 
-func (m *machine) Containers(cltab.Line) []container.Ref            { return nil }
-func (m *machine) RestartContainers(_ engine.Resource, done func()) { done() }
+func (m *machine) Containers(*cltab.Table, cltab.Line) []container.Ref { return nil }
+func (m *machine) RestartContainers(_ engine.Resource, done func())    { done() }
 
 func (m *machine) Perform(j engine.Job, events engine.Events) {
 	g := groupIndex(j.ID.Group)

@@ -5,6 +5,7 @@ package standby
 import (
 	"context"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -22,9 +23,9 @@ import (
 // which containers it starts. After a crash, Docker starts such a container at boot, while another node runs it on the
 // same data.
 func Containers(table *cltab.Table) conf.Findings {
-	return policies(table, func(l cltab.Line) bool {
-		refs, complete := container.Of("/", l)
-		return complete && len(refs) > 0
+	return policies("/", table, func(l cltab.Line) bool {
+		starts := container.Of("/", table, l)
+		return starts.Complete && len(starts.Refs) > 0
 	})
 }
 
@@ -46,8 +47,7 @@ const (
 func auditContainers(ctx context.Context, docker *container.Docker, r Request, table *cltab.Table) containerAudit {
 	var refs []container.Ref
 	for _, l := range table.Lines {
-		own, _ := container.Of("/", l)
-		refs = append(refs, own...)
+		refs = append(refs, container.Of("/", table, l).Refs...)
 	}
 	// The daemon removes the policies at the same time, so give it a moment.
 	for deadline := time.Now().Add(removalTime); ; {
@@ -69,28 +69,33 @@ func judgeContainers(r Request, table *cltab.Table, found map[container.Ref][]co
 	a := containerAudit{groups: make(map[string]string)}
 	protected := make(map[cltab.Line]bool)
 	for _, l := range table.Lines {
-		refs, complete := container.Of("/", l)
+		if !table.Policy(l.Group).Allows(r.Node) {
+			protected[l] = true // the nodes that may run the group report it
+			continue
+		}
+		starts := container.Of("/", table, l)
 		runs := slices.Contains(r.Serving, l.Group) && !slices.Contains(r.Starting, l.Group) && l.Levels.Has(r.Levels[l.Group])
-		protected[l] = complete && len(refs) > 0
-		for _, ref := range refs {
+		protected[l] = starts.Complete && len(starts.Refs) > 0
+		for _, ref := range starts.Refs {
 			if runs && len(found[ref]) == 0 {
 				protected[l] = false
 			}
 			for _, c := range found[ref] {
 				a.groups[c.ID] = l.Group
-				if c.HasPolicy() && slices.Contains(table.Cluster, l.Group) {
+				if c.HasPolicy() && slices.Contains(table.Cluster, l.Group) && !slices.Contains(r.Waiting, l.Group) {
 					protected[l] = false
 					a.hasPolicy = true
 				}
 			}
 		}
 	}
-	a.findings = policies(table, func(l cltab.Line) bool { return protected[l] })
+	a.findings = policies("/", table, func(l cltab.Line) bool { return protected[l] })
 	return a
 }
 
 // policies warns of each restart policy in the lines of cluster groups, except in those for which isRemoved is true.
-func policies(table *cltab.Table, isRemoved func(cltab.Line) bool) (findings conf.Findings) {
+// The files of units are below root.
+func policies(root string, table *cltab.Table, isRemoved func(cltab.Line) bool) (findings conf.Findings) {
 	// Each of these policies makes Docker start a container by itself. It can be in a command or in a Compose file.
 	const policy = `["']?(?:always|unless-stopped|on-failure)`
 	var (
@@ -100,9 +105,11 @@ func policies(table *cltab.Table, isRemoved func(cltab.Line) bool) (findings con
 		restart     = regexp.MustCompile(`(?m)^\s+restart:\s*` + policy)
 	)
 	for _, l := range table.Lines {
-		if l.Mode == cltab.Off || !slices.Contains(table.Cluster, l.Group) || !strings.Contains(l.Command, "docker") || isRemoved(l) {
+		if l.Mode == cltab.Off || !slices.Contains(table.Cluster, l.Group) || isRemoved(l) {
 			continue
 		}
+		starts := container.Of(root, table, l)
+		commands := strings.Join(starts.Commands, "\n")
 		warn := func(where, fix string) {
 			findings = append(findings, cluster.Violation{
 				Severity: cluster.SeverityWarning,
@@ -113,18 +120,22 @@ func policies(table *cltab.Table, isRemoved func(cltab.Line) bool) (findings con
 				Mend:     fix + ", and restart the group",
 			}.At(l.Pos.File, l.Pos.Line, l.Pos.Column))
 		}
-		if run.MatchString(l.Command) {
+		if run.MatchString(commands) {
 			warn("the command", "remove --restart")
 		}
-		if !composeUp.MatchString(l.Command) {
-			continue
+		files := starts.Files
+		if composeUp.MatchString(commands) { // also through another program, such as runuser
+			for _, match := range composeFile.FindAllStringSubmatch(commands, -1) {
+				files = append(files, filepath.Clean(match[1]))
+			}
 		}
-		for _, match := range composeFile.FindAllStringSubmatch(l.Command, -1) {
-			if info, err := os.Stat(match[1]); err != nil || !info.Mode().IsRegular() || info.Size() > cltab.MaxSize {
+		slices.Sort(files)
+		for _, file := range slices.Compact(files) {
+			if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() || info.Size() > cltab.MaxSize {
 				continue
 			}
-			if text, _ := os.ReadFile(match[1]); restart.Match(text) {
-				warn(strconv.Quote(match[1]), "remove the lines with restart: from that file")
+			if text, _ := os.ReadFile(file); restart.Match(text) {
+				warn(strconv.Quote(file), "remove the lines with restart: from that file")
 			}
 		}
 	}
