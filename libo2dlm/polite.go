@@ -250,7 +250,7 @@ func (b *blockingRequest) lockOrRemove(claimFD int) (int, error) {
 	d.chores++
 	d.mu.Unlock()
 	defer d.endChore()
-	fd, err := b.lock(claimFD, true)
+	fd, err := b.lock(true)
 	if err == nil && b.resume() {
 		return fd, nil
 	}

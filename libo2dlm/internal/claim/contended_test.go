@@ -16,7 +16,7 @@ func TestContended(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer table.Close()
-	fd, err := table.Open()
+	fd, err := table.openOrCreate("domain")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -24,17 +24,17 @@ func TestContended(t *testing.T) {
 	if IsContended(fd, 4) {
 		t.Error("contended in an empty file")
 	}
-	SetContended(table.File.FD, 4, true, time.Hour)
+	SetContended(table.Records, 4, true, time.Hour)
 	if lock, other := IsContended(fd, 4), IsContended(fd, 2); !lock || other {
 		t.Errorf("the lock is contended: %v; another one: %v", lock, other)
 	}
-	SetContended(table.File.FD, 4, true, 0)
-	SetContended(table.File.FD, 2, true, 0)
+	SetContended(table.Records, 4, true, 0)
+	SetContended(table.Records, 2, true, 0)
 	if longer, over := IsContended(fd, 4), IsContended(fd, 2); !longer || over {
 		t.Errorf("contended within the longer of two times: %v; after its time: %v", longer, over)
 	}
-	SetContended(table.File.FD, 4, false, 0)
-	SetContended(table.File.FD, 2, false, time.Hour)
+	SetContended(table.Records, 4, false, 0)
+	SetContended(table.Records, 2, false, time.Hour)
 	if shortened, extended := !IsContended(fd, 4), IsContended(fd, 2); !shortened || extended {
 		t.Errorf("a request without contention has shortened the time: %v; has extended it: %v", shortened, extended)
 	}

@@ -138,7 +138,7 @@ func (f *flag) onThread(call func() (int, error)) (int, error) {
 // whileClaimed is the part of onThread that runs on the thread.
 func (f *flag) whileClaimed(thread *waitthread.Thread, call func() (int, error)) (int, error) {
 	at := lockfd.OffsetOf(&f.file)
-	claimFD, err := f.dir.Claims.Open()
+	claimFD, err := f.dir.Claims.Open(at)
 	if err != nil {
 		return lockfd.None, err
 	}

@@ -19,7 +19,7 @@ var shortcuts = []fault{
 		{"\tif !gatedWriter && !isNew && !readsAtGate && b.queues == nil {\n\t\tb.showWaiter()\n\t\treturn b.openLock(false)\n", "\tif true || gatedWriter {\n\t\treturn b.openLock(isNew)\n"},
 	}},
 	{"no claim", []piece{
-		{"\terr := lockfd.SetRange(t.File.FD, lockfd.Range(unix.F_WRLCK, at, ClaimByte, 1))\n", "\tvar err error\n"},
+		{"\terr = lockfd.SetRange(file.FD, lockfd.Range(unix.F_WRLCK, at, ClaimByte, 1))\n", ""},
 	}},
 }
 

@@ -28,6 +28,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/o2cb-go/o2cb/internal/dlmfs"
 	"github.com/o2cb-go/o2cb/libo2dlm"
 )
 
@@ -148,10 +149,12 @@ func hangCancelled(path string) {
 	d, err := libo2dlm.Join(context.Background(), domain, nil)
 	must(err)
 	// The request must start on a wait thread. It does if another process has the claim for a moment.
-	claims, err := os.OpenFile("/run/o2cb/dlm/"+domain, os.O_RDWR, 0)
-	must(err)
-	must(unix.FcntlFlock(claims.Fd(), unix.F_OFD_SETLK, &unix.Flock_t{Type: unix.F_WRLCK}))
-	time.AfterFunc(3*time.Second, func() { must(claims.Close()) })
+	for _, part := range dlmfs.ClaimParts(domain) {
+		claims, err := os.OpenFile(filepath.Join(dlmfs.ClaimDir, part), os.O_RDWR, 0)
+		must(err)
+		must(unix.FcntlFlock(claims.Fd(), unix.F_OFD_SETLK, &unix.Flock_t{Type: unix.F_WRLCK}))
+		time.AfterFunc(3*time.Second, func() { must(claims.Close()) })
+	}
 	done := make(chan bool, 1)
 	go func() {
 		timeOut(d, filepath.Base(path))
