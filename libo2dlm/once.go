@@ -3,7 +3,6 @@
 package libo2dlm
 
 import (
-	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -21,9 +20,12 @@ var ErrCountAhead = errors.New("the last count is far ahead")
 // and only one is to run: n is the time at which the job is due, and name is the job's name.
 //
 // The last n is the value of the lock called name, which must have no other use. That value can be
-// lost (see Hold.SetValue), so each node that calls Once keeps a copy until it reboots. After a
-// loss, a node that has not seen the last n can report true for it again, so the job must tolerate a
-// second run. [Domain.Remove] also removes this node's copy. With SingleNode there is none.
+// lost (see Hold.SetValue), so each node that calls Once keeps a copy. After a loss, only a node
+// that has not seen the last n can report true for it again, so call Once on all nodes each time.
+//
+// The copy survives a reboot if the program can write to /var/lib/o2cb/once, as root and the members of
+// O2CB_LOCK_GROUP can. Each new n then costs a synchronous write to that disk. The copy stays until
+// [Domain.Remove] is called on its node. With SingleNode there is none.
 //
 // After one call with a clock that is ahead, the job would be skipped until that time has come.
 // Once returns ErrCountAhead instead, and the error says how to recover:
@@ -65,7 +67,7 @@ func (d *Domain) recordCopy(name string) dlmfs.RecordCopy {
 	if d.singleNode { // a plain file never loses its value
 		return dlmfs.RecordCopy{}
 	}
-	return dlmfs.RecordCopy{Dir: d.claimDir, Domain: d.name, Lock: name}
+	return dlmfs.RecordCopy{Dir: d.claimDir, DiskDir: d.recordDir, Domain: d.name, Lock: name}
 }
 
 // restoreRecord replaces a lost value with this node's copy, if there is one.
@@ -82,8 +84,7 @@ func restoreRecord(h *Hold, local dlmfs.RecordCopy) error {
 
 // saveRecord brings this node's copy up to date.
 func saveRecord(h *Hold, local dlmfs.RecordCopy) {
-	saved, _ := local.Load()
-	if block, err := h.RawValue(); err == nil && !bytes.Equal(block, saved) {
+	if block, err := h.RawValue(); err == nil {
 		local.Save(block)
 	}
 }

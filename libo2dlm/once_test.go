@@ -74,8 +74,9 @@ func TestOnceAfterFuture(t *testing.T) {
 func TestOnceAfterLoss(t *testing.T) {
 	mount := newMount(t)
 	var nodes []*libo2dlm.Domain
-	for range 2 {
-		d, err := libo2dlm.JoinNode(t.Context(), domain, mount, t.TempDir(), libo2dlm.JoinOptions{NoCache: true})
+	runs := []string{t.TempDir(), t.TempDir()}
+	for _, run := range runs {
+		d, err := libo2dlm.JoinNode(t.Context(), domain, mount, run, libo2dlm.JoinOptions{NoCache: true})
 		fixture.Must(t, err)
 		defer d.Close()
 		d.PretendCluster()
@@ -93,6 +94,12 @@ func TestOnceAfterLoss(t *testing.T) {
 	for _, d := range nodes {
 		fixture.Must(t, os.Truncate(filepath.Join(mount, domain, "job"), 0))
 		want("after a loss", d, now, false, nil)
+	}
+	for i, d := range nodes {
+		inMemory, _ := filepath.Glob(filepath.Join(runs[i], ".once.*"))
+		fixture.Must(t, os.Remove(inMemory[0]))
+		fixture.Must(t, os.Truncate(filepath.Join(mount, domain, "job"), 0))
+		want("after a reboot", d, now, false, nil)
 	}
 
 	want("with a wrong clock", nodes[0], now+1e6, true, nil)

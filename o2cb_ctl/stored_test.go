@@ -80,6 +80,7 @@ func storedFormats() []storedFormat {
 
 		{sample: "3700c06/once", folder: "internal/dlmfs"},
 		{sample: "4b8674f/once", folder: "internal/dlmfs"},
+		{sample: "5ae949f/once", folder: "internal/dlmfs"},
 
 		{sample: "86a7ab5/clients", folder: "init/clnbd/internal/rootport"},
 		{sample: "e3e4808/hanfs-served", folder: "init/hanfs"},

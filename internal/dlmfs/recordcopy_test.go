@@ -14,7 +14,7 @@ import (
 )
 
 func newCopy(t *testing.T, run string) RecordCopy {
-	c := RecordCopy{Dir: filepath.Join(run, "dlm"), Domain: "cron", Lock: "job.once"}
+	c := RecordCopy{Dir: filepath.Join(run, "dlm"), DiskDir: filepath.Join(t.TempDir(), "o2cb", "once"), Domain: "cron", Lock: "job.once"}
 	fixture.Must(t, os.MkdirAll(c.Dir, 0o755))
 	return c
 }
@@ -45,6 +45,8 @@ func TestCopyUsesNoOtherFile(t *testing.T) {
 		content := bytes.Repeat([]byte{'s'}, BlockSize+savedAtSize+len(c.key()))
 		fixture.File(t, target, string(content))
 		fixture.Must(t, plant(target, c.path()))
+		fixture.Must(t, MakeRecordDir(c.DiskDir))
+		fixture.Must(t, plant(target, c.diskPath()))
 		if block, _ := c.Load(); block != nil {
 			t.Errorf("%s: Load returned %q", name, block)
 		}
@@ -56,5 +58,42 @@ func TestCopyUsesNoOtherFile(t *testing.T) {
 		if block, _ := c.Load(); !bytes.Equal(block, record) {
 			t.Errorf("%s: after Save, Load returned %q", name, block)
 		}
+	}
+}
+
+func TestCopyAfterReboot(t *testing.T) {
+	c := newCopy(t, t.TempDir())
+	withoutDisk := c
+	withoutDisk.DiskDir = ""
+	reboot := func() { fixture.Must(t, os.Remove(c.path())) }
+	want := func(when string, want []byte) {
+		t.Helper()
+		if block, _ := c.Load(); !bytes.Equal(block, want) {
+			t.Errorf("%s: Load returned %q", when, block)
+		}
+	}
+	first, second := bytes.Repeat([]byte{'1'}, BlockSize), bytes.Repeat([]byte{'2'}, BlockSize)
+	c.Save(first)
+	reboot()
+	want("after a reboot", first)
+
+	withoutDisk.Save(second)
+	want("after a caller without access to the disk", second)
+	c.Save(second)
+	reboot()
+	want("after the next caller and a reboot", second)
+
+	c.Remove()
+	want("after Remove", nil)
+}
+
+// A caller that cannot write to the disk still has a copy until the reboot.
+func TestCopyWithoutDisk(t *testing.T) {
+	c := newCopy(t, t.TempDir())
+	c.DiskDir = filepath.Join(os.DevNull, "once")
+	record := bytes.Repeat([]byte{'r'}, BlockSize)
+	c.Save(record)
+	if block, _ := c.Load(); !bytes.Equal(block, record) {
+		t.Errorf("Load returned %q", block)
 	}
 }

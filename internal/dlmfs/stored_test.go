@@ -28,3 +28,12 @@ func TestStoredCopies(t *testing.T) {
 		}
 	}
 }
+
+// TestStoredDiskCopy: the copy on the disk outlasts each upgrade.
+func TestStoredDiskCopy(t *testing.T) {
+	c := newCopy(t, t.TempDir())
+	stored.Unpack(t, "5ae949f/once", c.DiskDir)
+	if block, age := c.Load(); len(block) != BlockSize || block[0] != FrameMagic || age != 0 {
+		t.Errorf("the block is %x, and its age %v", block, age)
+	}
+}

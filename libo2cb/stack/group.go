@@ -59,9 +59,13 @@ func (l *loading) setLockGroup(mount, group string) error {
 	shared := st.Mode&0o7777 == sharedMountMode // any other mode is the administrator's own
 	gid, lookupErr := dlmfs.GroupID(l.path("etc/group"), group)
 	private := group == "" || lookupErr != nil
-	// Everything is private already.
+	var recordsErr error
+	if !l.preview {
+		recordsErr = l.setRecordAccess(gid, private)
+	}
+	// All domains are private already.
 	if private && !shared && !l.claimsShared() {
-		return lookupErr
+		return errors.Join(lookupErr, recordsErr)
 	}
 	var err error
 	switch {
@@ -80,7 +84,25 @@ func (l *loading) setLockGroup(mount, group string) error {
 	} else if err == nil {
 		l.done.add(SetLockGroup, group, shared && int(st.Gid) == gid)
 	}
-	return errors.Join(lookupErr, err)
+	return errors.Join(lookupErr, err, recordsErr)
+}
+
+// setRecordAccess creates the directory in which lock --once keeps its records across reboots, and shares it with
+// the group or takes it back. It changes no file in it: a member can move any file of that file system there.
+func (l *loading) setRecordAccess(gid int, private bool) error {
+	dir := l.path(dlmfs.RecordDir)
+	if dlmfs.MakeRecordDir(dir) != nil {
+		return nil // /var is read-only or not mounted yet, and the locks work without it
+	}
+	if !private {
+		return setAccess(dir, gid, dlmfs.SharedRecordDirMode)
+	}
+	// The directory outlasts a reboot, so the mode of dlmfs does not show whether it is shared.
+	var st unix.Stat_t
+	if unix.Lstat(dir, &st) != nil || st.Mode&0o7777 != dlmfs.SharedRecordDirMode {
+		return nil // any other mode is private, or the administrator's own
+	}
+	return setAccess(dir, os.Getegid(), dlmfs.PrivateRecordDirMode)
 }
 
 // closeToUsers is the verb of closeDLMFS. The object is the mount point.

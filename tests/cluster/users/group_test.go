@@ -89,6 +89,7 @@ func TestLockGroup(t *testing.T) {
 		$member rmdir /dlm/empty 2>&1 | grep 'not permitted'
 		$creator rmdir /dlm/empty`, shopUser, member))
 	n.MustShell(fmt.Sprintf(`cd /run/o2cb/dlm && test "$(stat -c %%a:%%g .once.shop_mine* .once.ofroot_a* | xargs)" = "660:%d 660:%[1]d"`, shopUser))
+	n.MustShell("cd /var/lib/o2cb/once && ls record.shop_mine* record.ofroot_a*")
 
 	// A member's lock outlives the setting, and keeps the cluster from stopping.
 	p := n.Start(lab.Command{Args: []string{"sh", "-c", lock(member, "shop a -- sh -c 'echo held; sleep 1000'")}})

@@ -79,7 +79,7 @@ func testOldNames(t *testing.T, count int) {
 		good(t, n.StartSelf("stamp", counters...))
 		once(t, n, job...)
 	}
-	stays.MustShell("rm /run/o2cb/dlm/.once.*") // the record itself must survive
+	stays.MustShell("rm /run/o2cb/dlm/.once.* /var/lib/o2cb/once/*") // the record itself must survive
 
 	timed := func(args string) lab.Result {
 		began := time.Now()

@@ -222,7 +222,7 @@ func testCleanStop(t *testing.T, stays, stops *lab.Node, stop string) {
 	if out := once(t, stops, job...).Stdout + once(t, stays, job...).Stdout + once(t, stops, job...).Stdout; out != "ran\n" {
 		t.Errorf("the job printed %q", out)
 	}
-	stays.MustShell("rm /run/o2cb/dlm/.once.*") // the record itself must survive
+	stays.MustShell("rm /run/o2cb/dlm/.once.* /var/lib/o2cb/once/*") // the record itself must survive
 
 	start := time.Now()
 	stops.MustShell(stop)

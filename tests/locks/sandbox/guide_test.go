@@ -93,6 +93,42 @@ func TestReboot(t *testing.T) {
 	booted.Await(t, inContainer, locker+" drop unlink 0s")
 }
 
+// A job does not run again after all nodes were off together. TestCopyAfterReboot in internal/dlmfs covers this in CI.
+func TestOnceAcrossReboot(t *testing.T) {
+	rig.Soak(t)
+	c := bootCluster(t, 2)
+	paths := regexp.MustCompile("ReadWritePaths=.*").FindString(block(t, "ini", "DynamicUser"))
+	const lock = "o2cb_ctl lock --once=87600h shop "
+	ask := func(n *lab.Node, want string) {
+		t.Helper()
+		scripts := []string{
+			lock + "root echo root",
+			"setpriv --reuid=4712 --regid=4712 --groups=4711 " + lock + "member echo member",
+			unit(paths)(n, "once shop unit"),
+			container(withRun, "/dlm", "/run/o2cb/dlm", "/var/lib/o2cb/once")(n, "once shop container"),
+		}
+		got := ""
+		for _, script := range scripts {
+			got += n.MustShell(script).Stdout
+		}
+		if got != want {
+			t.Errorf("the jobs on %s print %q, want %q", n.Name(), got, want)
+		}
+	}
+	const skipped = "false\nfalse\n"
+	ask(c.Node(0), "root\nmember\ntrue\ntrue\n")
+	ask(c.Node(1), skipped)
+
+	booted.ShutDown(t, c.Node(0), "systemd")
+	c.Node(1).PowerOff()
+	for _, n := range c.Nodes() {
+		booted.PowerOn(t, n, "systemd")
+	}
+	booted.Together(t, c.Nodes(), rig.SystemdBooted+"; systemctl is-active o2cb-cluster")
+	ask(c.Node(1), skipped)
+	ask(c.Node(0), skipped)
+}
+
 // The example of libo2cb, and the guide's command for the C tools, each give a node a heartbeat for locks.
 func TestHeartbeatExamples(t *testing.T) {
 	rig.Soak(t)

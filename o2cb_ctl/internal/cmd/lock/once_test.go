@@ -56,6 +56,15 @@ type onceNode struct {
 	mount, copies string
 }
 
+func (n onceNode) disk() string { return n.copies + "-disk" }
+
+// reboot empties the node's /run.
+func (n onceNode) reboot() {
+	if err := errors.Join(os.RemoveAll(n.copies), os.Mkdir(n.copies, 0o755)); err != nil {
+		n.t.Fatal(err)
+	}
+}
+
 func (n onceNode) join() *libo2dlm.Domain {
 	d, err := libo2dlm.Join(n.t.Context(), "cron", &libo2dlm.JoinOptions{Mount: n.mount, SingleNode: true})
 	if err != nil {
@@ -70,6 +79,7 @@ func (n onceNode) ask(now time.Time, started error) error {
 	defer d.Close()
 	r := onceRequest(now, day, "backup")
 	r.Copies = n.copies
+	r.DiskCopies = n.disk()
 	permit, files, err := r.acquirePermit(n.t.Context(), d, "cron", "job")
 	if err != nil {
 		return err
@@ -97,12 +107,19 @@ func TestOnceRecord(t *testing.T) {
 	a.want("a command that cannot start", a.ask(now, os.ErrNotExist), os.ErrNotExist)
 	a.want("the next caller", b.ask(now, nil), nil)
 	a.want("after the run", a.ask(now, nil), errDone)
-	for _, n := range []onceNode{a, b} {
+	lose := func() {
 		if err := os.Truncate(filepath.Join(mount, "cron", "job.once"), 0); err != nil {
 			t.Fatal(err)
 		}
-		n.want("after the record was lost", n.ask(now, nil), errDone)
 	}
+	for _, n := range []onceNode{a, b} {
+		lose()
+		n.want("after the record was lost", n.ask(now, nil), errDone)
+		lose()
+		n.reboot()
+		n.want("after a reboot", n.ask(now, nil), errDone)
+	}
+	a.want("the next period", a.ask(now.Add(day), nil), nil)
 }
 
 // A reset on one node does not reach the copy of another. If that copy comes back, all callers say so.
@@ -112,7 +129,7 @@ func TestOnceRestoredAfterReset(t *testing.T) {
 	reset := func(n onceNode) {
 		d := n.join()
 		defer d.Close()
-		n.want("the reset", (&lockRequest{Copies: n.copies}).resetRecord(t.Context(), d, "cron", "job"), errDone)
+		n.want("the reset", (&lockRequest{Copies: n.copies, DiskCopies: n.disk()}).resetRecord(t.Context(), d, "cron", "job"), errDone)
 	}
 	lose := func() {
 		if err := os.Truncate(filepath.Join(mount, "cron", "job.once"), 0); err != nil {
@@ -131,6 +148,7 @@ func TestOnceRestoredAfterReset(t *testing.T) {
 	reset(a)
 	reset(b)
 	lose()
+	a.reboot()
 	a.want("after a reset on every node", a.ask(now, nil), nil)
 	if text, ok := errors.AsType[notice](b.ask(now, nil)); ok {
 		t.Errorf("an ordinary skip prints %q", text)

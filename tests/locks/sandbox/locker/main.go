@@ -10,6 +10,7 @@
 //	locker permit DOMAIN NAME    waits for the only permit of a semaphore, and keeps it
 //	locker keys DOMAIN RATE      locks so many new keys a second, and prints each change of the result
 //	locker try DOMAIN LEASE      prints whether the lease is free
+//	locker once DOMAIN JOB       prints whether this is the job's first run
 //	locker time-out DOMAIN LOCK  gives up waiting for a lock, and keeps running
 //	locker hang CALL PATH        makes a call that the kernel never ends: try, wait, unlink or cancelled
 package main
@@ -69,6 +70,10 @@ func main() {
 		time.Sleep(time.Hour)
 	case "keys":
 		lockKeys(d, arg)
+	case "once":
+		first, err := d.Once(ctx, arg, 1)
+		must(err)
+		fmt.Println(first)
 	case "time-out":
 		timeOut(d, arg)
 		fmt.Println("timed out")
