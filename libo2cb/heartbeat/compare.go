@@ -41,8 +41,23 @@ func (dc *diskComparison) exists() bool {
 	return dc.regions != nil
 }
 
+// domainUse is the result of [Keeper].Domains.
+type domainUse struct {
+	joined bool // this node is in a lock domain
+	used   bool // a process uses one
+}
+
+// lockDomains finds out whether this node is in a lock domain.
+func (k *Keeper) lockDomains(ctx context.Context) domainUse {
+	if k.Domains == nil {
+		return domainUse{joined: true} // Without better knowledge, assume that there are locks to protect.
+	}
+	joined, used := k.Domains(ctx)
+	return domainUse{joined: joined, used: used}
+}
+
 // update reads the disks of the stopping region and of the remaining ones. That can take many seconds.
-func (dc *diskComparison) update(ctx context.Context, k *Keeper, req stopRequest, d decision) {
+func (dc *diskComparison) update(ctx context.Context, k *Keeper, req stopRequest, d decision, domains domainUse) {
 	if dc.exists() && slices.Equal(dc.regions, d.remaining) {
 		dc.expired++
 	}
@@ -55,11 +70,8 @@ func (dc *diskComparison) update(ctx context.Context, k *Keeper, req stopRequest
 		return
 	}
 
-	joined := true // Without better knowledge, assume that there are locks to protect.
-	if k.Domains != nil {
-		joined, dc.domainUsed = k.Domains(ctx)
-	}
-	dc.rule = chooseRule(req.trigger, joined)
+	dc.domainUsed = domains.used
+	dc.rule = chooseRule(req.trigger, domains.joined)
 	stopping := *d.cluster.Region(req.region)
 	dc.result = k.findOverlap(ctx, k.root, d.cluster.Nodes, stopping, d.remaining, dc.rule)
 	dc.regions = d.remaining

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -16,6 +17,7 @@ import (
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
 	"github.com/o2cb-go/o2cb/internal/mounts/startlock"
 	"github.com/o2cb-go/o2cb/internal/sys/semaphore"
+	"github.com/o2cb-go/o2cb/internal/testutil/fixture"
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/overlap"
 	"github.com/o2cb-go/o2cb/libo2cb/internal/regiontest"
@@ -157,10 +159,10 @@ func TestRuleOfComparison(t *testing.T) {
 		req := stopRequest{region: n.region, trigger: why}
 		var comparison diskComparison
 		for _, n.joined = range []bool{false, true} {
-			comparison.update(t.Context(), n.Keeper, req, decision{cluster: &n.fake.cluster})
+			comparison.update(t.Context(), n.Keeper, req, decision{cluster: &n.fake.cluster}, n.lockDomains(t.Context()))
 		}
 		n.Domains = nil
-		comparison.update(t.Context(), n.Keeper, req, decision{cluster: &n.fake.cluster})
+		comparison.update(t.Context(), n.Keeper, req, decision{cluster: &n.fake.cluster}, n.lockDomains(t.Context()))
 		if [2]overlap.Rule(n.rules) != want || n.rules[2] != want[1] {
 			t.Errorf("trigger %d: rules %v", why, n.rules)
 		}
@@ -361,6 +363,96 @@ func TestComparisonWithoutDomainDoesNotExpire(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		if stopped, err := n.Stop(t.Context(), "web", n.region, Persistent); !stopped || len(n.rules) != 1 {
 			t.Errorf("%v after %d comparisons", err, len(n.rules))
+		}
+	})
+}
+
+// Without debugfs a comparison takes seconds. A node that is in no lock domain blocks the joins instead.
+func TestStopWithoutDomainReadsNoDisk(t *testing.T) {
+	for _, trigger := range []stopTrigger{explicitStop, afterUnmount, failedStart} {
+		n := newLockingNode(t)
+		n.joined = false
+		n.used = false
+		n.must(os.MkdirAll(filepath.Join(n.root, "run/o2cb"), 0o755))
+		n.kernel = onRemove{n.fake, func() {
+			if !n.excluding || !dlmfs.IsStarting(n.root) {
+				t.Errorf("trigger %d: a program can join during the removal", trigger)
+			}
+		}}
+		n.must(n.stopFor(trigger))
+		if len(n.rules) != 0 || n.vacated != 1 || n.fake.regions() != 1 {
+			t.Errorf("trigger %d: %d comparisons, vacated: %d, %d regions", trigger, len(n.rules), n.vacated, n.fake.regions())
+		}
+		if n.excluding || dlmfs.IsStarting(n.root) {
+			t.Errorf("trigger %d: joins still wait", trigger)
+		}
+	}
+}
+
+// stopFor stops the first region.
+func (n *lockingNode) stopFor(trigger stopTrigger) error {
+	_, err := n.withMutex(n.t.Context(), "web", n.region, func(s *semaphoreSet) (bool, error) {
+		return n.stopLocked(n.t.Context(), stopRequest{set: s, clusterName: "web", region: n.region, trigger: trigger})
+	})
+	return err
+}
+
+func TestComparisonIsNotSkipped(t *testing.T) {
+	for name, tt := range map[string]struct {
+		change  func(*lockingNode)
+		trigger stopTrigger
+		vacated int
+	}{
+		"an idle domain":          {change: func(n *lockingNode) { n.joined = true }},
+		"the domains are unknown": {change: func(n *lockingNode) { n.Domains = nil }},
+		"a retry":                 {change: func(*lockingNode) {}, trigger: backgroundRetry},
+		"a program joins first":   {change: func(n *lockingNode) { n.used = true }, vacated: 1},
+		"debugfs": {change: func(n *lockingNode) {
+			line := "1 0 0:7 / " + n.root + "/sys/kernel/debug rw - debugfs debugfs rw\n"
+			fixture.Write(t, n.root, map[string]string{"proc/self/mountinfo": line})
+		}},
+	} {
+		n := newLockingNode(t)
+		n.joined = false
+		n.used = false
+		n.found = alternatives(n.second)
+		tt.change(n)
+		if err := n.stopFor(tt.trigger); err != nil || len(n.rules) != 1 || n.vacated != tt.vacated {
+			t.Errorf("%s: %v after %d comparisons; vacated: %d", name, err, len(n.rules), n.vacated)
+		}
+	}
+}
+
+// A program takes a lock just after the stop has found no domain, and the other node shares only the stopping region.
+func TestJoinBeforeEarlyExclusion(t *testing.T) {
+	n := newLockingNode(t)
+	n.joined = false
+	exclude := n.exclude
+	n.exclude = func(ctx context.Context) (func(), error) {
+		n.joined = true
+		return exclude(ctx)
+	}
+	err := n.stopFor(afterUnmount)
+	if !errors.Is(err, unix.EBUSY) || n.fake.regions() != 2 || !slices.Equal(n.rules, []overlap.Rule{overlap.OnlyMounted}) {
+		t.Errorf("%v, %d regions, rules %v", err, n.fake.regions(), n.rules)
+	}
+}
+
+// Another stop holds the exclusion, and its disk hangs.
+func TestEarlyExclusionTimesOut(t *testing.T) {
+	n := newLockingNode(t)
+	n.joined = false
+	n.used = false
+	n.found = alternatives(n.second)
+	n.exclude = func(ctx context.Context) (func(), error) {
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		stopped, err := n.Stop(t.Context(), "web", n.region, Persistent)
+		if !stopped || n.vacated != 0 || time.Since(began) != earlyExclusionWait {
+			t.Errorf("%v after %v; vacated: %d", err, time.Since(began), n.vacated)
 		}
 	})
 }
