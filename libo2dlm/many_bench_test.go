@@ -11,7 +11,7 @@ import (
 )
 
 // BenchmarkManyMutexes locks many mutexes once, so that all stay cached. It also times the next Lock after a pause, in
-// which the process begins to set its marks. The claims and marks are those of dlmfs, but the locks are plain files.
+// which a process with few marks sets them. The claims and marks are those of dlmfs, but the locks are plain files.
 func BenchmarkManyMutexes(b *testing.B) {
 	for _, count := range []int{1000, 10000} {
 		b.Run(strconv.Itoa(count), func(b *testing.B) {
