@@ -59,6 +59,12 @@ type floatingAddress struct {
 	pos    conf.Pos
 }
 
+// groupAddress identifies a floatingAddress.
+type groupAddress struct {
+	group string
+	addr  netip.Addr
+}
+
 const addressForm = "GROUP=192.0.2.9 or GROUP=192.0.2.9/24@eth0"
 
 // parseAddress parses GROUP=ADDRESS[/LENGTH][@INTERFACE].
@@ -89,8 +95,8 @@ func (p *parser) address(s setting) error {
 		p.reportUnknownTarget("group", m.group)
 		return nil
 	}
-	isDuplicate := func(other floatingAddress) bool { return other.group == m.group && other.addr == m.addr }
-	if slices.ContainsFunc(p.addresses, isDuplicate) {
+	key := groupAddress{group: m.group, addr: m.addr}
+	if p.hasAddress[key] {
 		p.report(m.prefix, cluster.SeverityError, CodeValue,
 			"the address "+m.addr.String()+" a second time", "an address once", "remove this line")
 		return nil
@@ -102,6 +108,7 @@ func (p *parser) address(s setting) error {
 	}
 	m.pos = p.pos("")
 	p.addresses = append(p.addresses, m)
+	p.hasAddress[key] = true
 	return nil
 }
 
@@ -112,7 +119,7 @@ const CodeAddress cluster.Code = "cltab-address"
 // both, so that a daemon can keep running with such a table.
 func (t *Table) CheckAddresses(nodes []netip.Addr) conf.Findings {
 	l := conf.Lines{Name: t.name}
-	var earlier []floatingAddress
+	earlier := make(map[netip.Addr][]floatingAddress)
 	for _, s := range t.settings {
 		own, ok := parseAddress(s.value)
 		if s.name != "address" || !ok {
@@ -122,10 +129,10 @@ func (t *Table) CheckAddresses(nodes []netip.Addr) conf.Findings {
 		group := own.group
 		a := own.addr
 		column := max(strings.LastIndex(s.line, own.prefix), 0) + 1
-		other := slices.IndexFunc(earlier, func(m floatingAddress) bool {
+		other := slices.IndexFunc(earlier[a], func(m floatingAddress) bool {
 			// A link-local address may be used again on another interface.
 			sameScope := m.link == own.link || !a.IsLinkLocalUnicast()
-			return m.group != group && m.addr == a && sameScope
+			return m.group != group && sameScope
 		})
 		switch {
 		case slices.Contains(nodes, a):
@@ -133,13 +140,13 @@ func (t *Table) CheckAddresses(nodes []netip.Addr) conf.Findings {
 				fmt.Sprintf("the address %s, which cluster.conf gives to a node", a),
 				"an address that no machine has", "give group "+group+" an unused address")
 		case other >= 0:
-			m := earlier[other]
+			m := earlier[a][other]
 			l.Note(column, cluster.SeverityError, CodeAddress,
 				fmt.Sprintf("the address %s, which group %s has in line %d", a, m.group, m.pos.Line),
 				"an address in one group only",
 				fmt.Sprintf("give group %s another address, or move its lines into group %s", group, m.group))
 		}
-		earlier = append(earlier, own)
+		earlier[a] = append(earlier[a], own)
 	}
 	return l.Sorted()
 }
@@ -148,8 +155,7 @@ func (t *Table) CheckAddresses(nodes []netip.Addr) conf.Findings {
 // each of their levels. The other follows them, and removes it at all other levels.
 func (p *parser) addAddresses() {
 	for _, m := range p.addresses {
-		levels, first, last := p.runLevels(m.group)
-		list := strings.Join(levels, ",") + ","
+		list := strings.Join(p.runLevels(m.group), ",") + ","
 		line := func(tag, what string, levels Levels, mode Mode) Line {
 			words := []string{AddressProgram, what, m.prefix, m.link}
 			return Line{
@@ -163,9 +169,7 @@ func (p *parser) addAddresses() {
 				StopWait: DefaultStopWait,
 			}
 		}
-		removal := line("no-address", AddressRemove, Levels(negationPrefix+list), Wait)
-		// Insert at the higher index first, so that the lower one stays valid.
-		p.table.Lines = slices.Insert(p.table.Lines, last+1, removal)
-		p.table.Lines = slices.Insert(p.table.Lines, first, line("address", AddressAdd, Levels(list), Test))
+		p.addFirst(line("address", AddressAdd, Levels(list), Test))
+		p.addLast(line("no-address", AddressRemove, Levels(negationPrefix+list), Wait))
 	}
 }

@@ -306,43 +306,36 @@ func (r *resource) command(action string) string {
 // addAgents adds the monitors and the stops of the resource agents after the last line of their group.
 // The stops are in the reverse order of the starts.
 func (p *parser) addAgents() {
-	if len(p.table.resources) == 0 {
-		return
-	}
-	last := make(map[string]int) // by group: the index of its last line
+	stops := make(map[string][]Line) // by group
 	for i, l := range p.table.Lines {
-		last[l.Group] = i
-	}
-	var lines []Line
-	monitors, stops := make(map[string][]Line), make(map[string][]Line)
-	for i, l := range p.table.Lines {
-		if r := p.table.resources[[2]string{l.Group, l.Tag}]; r != nil {
-			derive := func(action string, levels Levels, mode Mode, timeout time.Duration) Line {
-				return Line{
-					Group:    l.Group,
-					Tag:      fmt.Sprintf("%s:%s", action, l.Tag),
-					Levels:   levels,
-					Mode:     mode,
-					Command:  r.command(action),
-					Pos:      l.Pos,
-					Timeout:  timeout,
-					StopWait: DefaultStopWait,
-					Watch:    l.Watch,
-				}
+		r := p.table.resources[[2]string{l.Group, l.Tag}]
+		if r == nil {
+			continue
+		}
+		derive := func(action string, levels Levels, mode Mode, timeout time.Duration) Line {
+			return Line{
+				Group:    l.Group,
+				Tag:      fmt.Sprintf("%s:%s", action, l.Tag),
+				Levels:   levels,
+				Mode:     mode,
+				Command:  r.command(action),
+				Pos:      l.Pos,
+				Timeout:  timeout,
+				StopWait: DefaultStopWait,
+				Watch:    l.Watch,
 			}
-			start, stop := r.timeouts(l.Timeout)
-			monitors[l.Group] = append(monitors[l.Group], derive(AgentMonitor, l.Levels, Check, r.monitor.Timeout))
-			stops[l.Group] = append(stops[l.Group], derive(AgentStop, negationPrefix+l.Levels, Wait, stop))
-			l.Timeout = start
-			p.table.checked[l.Group] = true
 		}
-		lines = append(lines, l)
-		if i == last[l.Group] {
-			slices.Reverse(stops[l.Group])
-			lines = append(append(lines, monitors[l.Group]...), stops[l.Group]...)
+		start, stop := r.timeouts(l.Timeout)
+		p.addLast(derive(AgentMonitor, l.Levels, Check, r.monitor.Timeout))
+		stops[l.Group] = append(stops[l.Group], derive(AgentStop, negationPrefix+l.Levels, Wait, stop))
+		p.table.Lines[i].Timeout = start
+		p.table.checked[l.Group] = true
+	}
+	for _, lines := range stops {
+		for _, stop := range slices.Backward(lines) {
+			p.addLast(stop)
 		}
 	}
-	p.table.Lines = lines
 }
 
 // timeouts returns how long the start and the stop may take. setting is the line's setting timeout, or unsetTime.

@@ -183,25 +183,17 @@ func misspeltCheck(word string) bool {
 func (p *parser) addChecks() {
 	p.defaultStartPeriods()
 	for _, check := range p.checks {
-		levels, _, last := p.runLevels(check.Group)
+		levels := p.runLevels(check.Group)
 		check.Levels = Levels(strings.Join(levels, ",") + ",")
 		if len(levels) > 0 {
-			p.table.Lines = slices.Insert(p.table.Lines, last+1, check)
+			p.addLast(check)
 		}
 	}
 }
 
-// runLevels returns the levels at which a group runs, and the indices of its first and last line.
-func (p *parser) runLevels(group string) (levels []string, first, last int) {
-	first, last = -1, -1
-	for i, l := range p.table.Lines {
-		if l.Group != group {
-			continue
-		}
-		last = i
-		if first < 0 {
-			first = i
-		}
+// runLevels returns the levels at which a group runs.
+func (p *parser) runLevels(group string) (levels []string) {
+	for _, l := range p.table.Group(group) {
 		if l.Generated() {
 			continue
 		}
@@ -212,7 +204,7 @@ func (p *parser) runLevels(group string) (levels []string, first, last int) {
 			}
 		}
 	}
-	return levels, first, last
+	return levels
 }
 
 // Some checks are valid commands for the shell and can only fail there: a URL in quotes, or a check copied

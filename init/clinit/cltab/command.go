@@ -69,21 +69,33 @@ func unitClass(class string) bool { return class == "systemd" || class == "servi
 
 // escape describes a command that starts processes in another cgroup, where stopping the line does not reach them.
 type escape struct {
-	pattern *regexp.Regexp
+	keyword string // every match of pattern contains it
+	pattern func() *regexp.Regexp
 	what    string // names the command in the warning
 	fix     string
 }
 
-// escapes returns the commands that always leave the cgroup. They are compiled on first use, to keep the start of
-// the program fast.
+// matches reports whether a command is of this kind. Each command of clinit parses the table, and the patterns are
+// slow. So they are compiled and run only for the few commands that have their keyword.
+func (e escape) matches(command string) bool {
+	if !strings.Contains(command, e.keyword) {
+		return false
+	}
+	return e.pattern().MatchString(command + " ") // the patterns expect a blank after the last word
+}
+
+// runuserFix is the advice for a command that opens a login session.
+const runuserFix = "write runuser -u USER -- COMMAND, or setpriv"
+
+// escapes returns the commands that always leave the cgroup.
 var escapes = sync.OnceValue(func() []escape {
 	return []escape{
-		{regexp.MustCompile(commandStart + `systemctl\s(?:.*\s)?(?:re)?start\s`), "systemctl start", unitFix},
-		{regexp.MustCompile(commandStart + `service\s+\S+\s+(?:re)?start\b`), "service NAME start", unitFix},
-		{regexp.MustCompile(commandStart + `systemd-run\s`), "systemd-run", "write the command without it"},
-		{regexp.MustCompile(commandStart + `su\s`), "su", "write runuser -u USER -- COMMAND, or setpriv"},
-		{regexp.MustCompile(commandStart + `runuser\s+(?:(?:-?[^-\s]\S*|--\S+)\s+)*?(?:-|-l|--login)\s`),
-			"runuser -l", "write runuser -u USER -- COMMAND, or setpriv"},
+		{"systemctl", lazy.Regexp(commandStart + `systemctl\s(?:.*\s)?(?:re)?start\s`), "systemctl start", unitFix},
+		{"start", lazy.Regexp(commandStart + `service\s+\S+\s+(?:re)?start\b`), "service NAME start", unitFix},
+		{"systemd-run", lazy.Regexp(commandStart + `systemd-run\s`), "systemd-run", "write the command without it"},
+		{"su", lazy.Regexp(commandStart + `su\s`), "su", runuserFix},
+		{"runuser", lazy.Regexp(commandStart + `runuser\s+(?:(?:-?[^-\s]\S*|--\S+)\s+)*?(?:-|-l|--login)\s`),
+			"runuser -l", runuserFix},
 	}
 })
 
@@ -113,7 +125,7 @@ func (p *parser) checkCommand(l Line) {
 		return
 	}
 	for _, e := range escapes() {
-		if e.pattern.MatchString(l.Command + " ") { // the patterns expect a blank after the last word
+		if e.matches(l.Command) {
 			p.reportEscape(l, e)
 			return
 		}
@@ -131,20 +143,20 @@ var managerCommands = sync.OnceValue(func() []escape {
 	const fix = "add a line for the level stop that ends it: GROUP:TAG:stop,:wait:"
 	compose := "(?:" + containerEngines + `\s+(?:\S+\s+)*?compose|(?:docker|podman)-compose)`
 	return []escape{
-		{regexp.MustCompile(commandStart + `(?:invoke-rc\.d|rc-service)\s+\S+\s+(?:re)?start\b`),
+		{"start", lazy.Regexp(commandStart + `(?:invoke-rc\.d|rc-service)\s+\S+\s+(?:re)?start\b`),
 			"an init script", unitFix},
-		{regexp.MustCompile(`/etc/(?:rc\.d/)?init\.d/\S+\s+(?:re)?start\b`), "an init script", unitFix},
-		{regexp.MustCompile(commandStart + `pg_ctlcluster\s(?:.*\s)?(?:re)?start\s`), "pg_ctlcluster",
+		{"start", lazy.Regexp(`/etc/(?:rc\.d/)?init\.d/\S+\s+(?:re)?start\b`), "an init script", unitFix},
+		{"pg_ctlcluster", lazy.Regexp(commandStart + `pg_ctlcluster\s(?:.*\s)?(?:re)?start\s`), "pg_ctlcluster",
 			"write respawn:unit:postgresql@VERSION-NAME.service as the mode and the command"},
-		{regexp.MustCompile(commandStart + containerEngines + `\s+(?:container\s+)?run\s(?:.*\s)?(?:-\w*d\w*|--detach)\s`),
+		{"run", lazy.Regexp(commandStart + containerEngines + `\s+(?:container\s+)?run\s(?:.*\s)?(?:-\w*d\w*|--detach)\s`),
 			"docker run -d", "write the command without -d, in a respawn line; or " + fix + "docker stop NAME"},
-		{regexp.MustCompile(commandStart + compose + `\s(?:.*\s)?up\s(?:.*\s)?(?:-\w*d\w*|--detach|--wait)\s`),
+		{"compose", lazy.Regexp(commandStart + compose + `\s(?:.*\s)?up\s(?:.*\s)?(?:-\w*d\w*|--detach|--wait)\s`),
 			"docker compose up -d", fix + "docker compose -f FILE down"},
-		{regexp.MustCompile(commandStart + compose + `\s(?:.*\s)?(?:re)?start\s`),
+		{"compose", lazy.Regexp(commandStart + compose + `\s(?:.*\s)?(?:re)?start\s`),
 			"docker compose start", fix + "docker compose -f FILE stop"},
-		{regexp.MustCompile(commandStart + containerEngines + `\s+(?:container\s+)?(?:re)?start\s`),
+		{"start", lazy.Regexp(commandStart + containerEngines + `\s+(?:container\s+)?(?:re)?start\s`),
 			"docker start", fix + "docker stop NAME"},
-		{regexp.MustCompile(commandStart +
+		{"start", lazy.Regexp(commandStart +
 			`(?:lxc-start|(?:lxc|incus|virsh|machinectl|supervisorctl|sv|pct|qm)\s+(?:\S+\s+)*?(?:re)?start)\s`),
 			"a command of another manager", fix + "COMMAND"},
 	}
@@ -162,7 +174,7 @@ func (p *parser) checkContainers() {
 			continue
 		}
 		for _, e := range managerCommands() {
-			if e.pattern.MatchString(l.Command + " ") {
+			if e.matches(l.Command) {
 				p.line, p.Number = l.Command, l.Pos.Line
 				p.reportEscape(l, e)
 				break

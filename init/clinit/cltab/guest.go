@@ -148,11 +148,11 @@ func (p *parser) addGuest(l Line) {
 	const run = GuestLevel + ","
 	check := l.guestLine(GuestCheck, run, Check, time.Minute) // a long timeout, so that a busy host does not reboot its guests
 	check.Watch = Watch{Interval: 5 * time.Second, Retries: 2}
-	p.table.Lines = append(p.table.Lines,
-		l.guestLine(GuestTest, "test,", Test, DefaultTestTimeout),
-		l.guestLine(GuestStart, run, Wait, guestStartTimeout),
-		check,
-		l.guestLine(GuestStop, negationPrefix+run+"test", Wait, l.Guest.StopTimeout+guestMargin)) // at all levels except run and test
+	const otherLevels = negationPrefix + run + "test"
+	p.table.addLine(l.guestLine(GuestTest, "test,", Test, DefaultTestTimeout))
+	p.table.addLine(l.guestLine(GuestStart, run, Wait, guestStartTimeout))
+	p.table.addLine(check)
+	p.table.addLine(l.guestLine(GuestStop, otherLevels, Wait, l.Guest.StopTimeout+guestMargin))
 	p.groups[l.Group] = true
 	p.table.checked[l.Group] = true
 	p.table.Boot[l.Group] = GuestLevel

@@ -19,7 +19,7 @@ import (
 // MaxSize is the maximum size of a table in bytes.
 const MaxSize = 1 << 20
 
-// maxLines limits the lines and settings of a table, because each setting may search all lines.
+// maxLines limits the lines and settings of a table, because the advice for each wrong setting may search all lines.
 const maxLines = 10000
 
 // Codes of the findings in a table. They do not change between releases.
@@ -87,11 +87,13 @@ func Load(path string) (*Table, conf.Findings, error) {
 func Parse(name, text string) (*Table, conf.Findings) {
 	table := &Table{
 		name:      name,
+		index:     groupIndex{positions: make(map[string][]int)},
 		Boot:      make(map[string]string),
 		policies:  make(map[string]*Policy),
 		restarts:  make(map[string]Restarts),
 		checked:   make(map[string]bool),
 		after:     make(map[string][]string),
+		followers: make(map[string][]string),
 		unclear:   make(map[string]string),
 		resources: make(map[[2]string]*resource),
 	}
@@ -101,7 +103,11 @@ func Parse(name, text string) (*Table, conf.Findings) {
 		lineNumbers: make(map[[2]string]int),
 		lineIndex:   make(map[[2]string]int),
 		groups:      make(map[string]bool),
+		inCluster:   make(map[string]bool),
 		rejected:    make(map[string]bool),
+		hasAddress:  make(map[groupAddress]bool),
+		leading:     make(map[string][]Line),
+		trailing:    make(map[string][]Line),
 		services:    make(map[string]conf.Pos),
 		instances:   make(map[string][2]string),
 		checkTags:   make(map[[2]string]int),
@@ -127,13 +133,54 @@ func Parse(name, text string) (*Table, conf.Findings) {
 	p.checkBoot()
 	p.checkContainers()
 
-	// Insert the remaining generated lines. Their order in a group follows from the order of these calls: the test of
-	// the volumes comes first, then the addresses, and then the lines of the file.
+	// The checks look at the lines of the agents to choose their start periods, so insert these first.
 	p.addAgents()
+	p.insertGenerated()
+
+	// The order of the other generated lines in a group follows from the order of these calls: the test of the volumes
+	// comes first, then the addresses, and then the lines of the file.
 	p.addChecks()
 	p.addAddresses()
 	p.addVolumes()
+	p.insertGenerated()
 	return p.table, p.Sorted()
+}
+
+// addFirst makes a generated line the first of its group. It takes effect in insertGenerated.
+func (p *parser) addFirst(l Line) { p.leading[l.Group] = append(p.leading[l.Group], l) }
+
+// addLast makes a generated line the last of its group. It takes effect in insertGenerated.
+func (p *parser) addLast(l Line) { p.trailing[l.Group] = append(p.trailing[l.Group], l) }
+
+// insertGenerated inserts the lines of addFirst and addLast into the table, in one pass.
+func (p *parser) insertGenerated() {
+	count := 0
+	for group := range p.groups {
+		count += len(p.leading[group]) + len(p.trailing[group])
+	}
+	if count == 0 {
+		return
+	}
+	t := p.table
+	old := t.index
+	t.Lines = make([]Line, 0, len(old.lines)+count)
+	t.index = groupIndex{positions: make(map[string][]int, len(old.positions))}
+	for i, l := range old.lines {
+		positions := old.positions[l.Group]
+		if i == positions[0] {
+			for _, generated := range slices.Backward(p.leading[l.Group]) {
+				t.addLine(generated)
+			}
+		}
+		t.addLine(l)
+		if i == positions[len(positions)-1] {
+			for _, generated := range p.trailing[l.Group] {
+				t.addLine(generated)
+			}
+		}
+	}
+	clear(p.leading)
+	clear(p.trailing)
 }
 
 // parser holds the state of one call of Parse.
@@ -144,10 +191,14 @@ type parser struct {
 	lineNumbers map[[2]string]int // by group and tag; includes lines with errors
 	lineIndex   map[[2]string]int // index in table.Lines by group and tag, until generated lines are inserted
 	groups      map[string]bool   // the groups that have a valid line
+	inCluster   map[string]bool   // the groups of table.Cluster
 	rejected    map[string]bool   // GROUP and GROUP/TAG of each line with errors
 	addresses   []floatingAddress // collected for addAddresses
 	checks      []Line            // collected for addChecks
 	checkTags   map[[2]string]int // by group and tag: the highest number that was appended to the tag, or 1
+
+	hasAddress        map[groupAddress]bool // the entries of addresses
+	leading, trailing map[string][]Line     // by group: the generated lines that wait for insertGenerated
 
 	instances     map[string][2]string // group and tag by OCF instance name
 	services      map[string]conf.Pos  // position of each group's setting "service"
@@ -244,7 +295,7 @@ func (p *parser) read(line string) {
 		}
 		p.groups[l.Group] = true
 		p.lineIndex[[2]string{l.Group, l.Tag}] = len(p.table.Lines)
-		p.table.Lines = append(p.table.Lines, l)
+		p.table.addLine(l)
 	} else {
 		p.rejected[l.Group], p.rejected[l.Group+"/"+l.Tag] = true, true
 	}

@@ -214,7 +214,8 @@ func TestWarnings(t *testing.T) {
 		}
 	}
 	for _, command := range []string{"docker compose up -d", "docker-compose -f x.yml up --detach", "docker start shop", "podman run -d x", "sudo podman start x",
-		"/etc/init.d/nginx start", "rc-service nginx restart", "pg_ctlcluster 15 main start", "lxc-start x", "virsh start x"} {
+		"/etc/init.d/nginx start", "rc-service nginx restart", "pg_ctlcluster 15 main start", "lxc-start x", "virsh start x",
+		"docker compose -f x.yml start"} {
 		if _, findings := Parse("cltab", "web:a:1:wait:"+command); len(findings) != 1 || findings[0].Code != CodeEscapes {
 			t.Errorf("%s: %v", command, findings)
 		}

@@ -123,7 +123,7 @@ func (p *parser) policyOf(group string) *Policy {
 	switch {
 	case !p.groups[group]:
 		p.reportUnknownTarget("group", group)
-	case !slices.Contains(p.table.Cluster, group):
+	case !p.inCluster[group]:
 		p.report(group, cluster.SeverityWarning, CodeOwned,
 			"a setting for cluster groups, but "+textfile.Quote(group)+" is a local group",
 			"a group in the setting cluster", "add the line :::cluster:"+group+", or remove the setting")
@@ -190,7 +190,7 @@ func (p *parser) colocate(group string, leaders []string) {
 	case len(leaders) > 1 || policy.With != "" && policy.With != leader:
 		refuse(leaders[len(leaders)-1], CodeValue, "a second group for "+textfile.Quote(group)+" to run with",
 			"one group", "write a chain: :::with:A=B and :::with:B=C")
-	case !slices.Contains(t.Cluster, leader):
+	case !p.inCluster[leader]:
 		refuse(leader, CodeOwned, "the group "+textfile.Quote(leader)+", which runs on every node",
 			"a group in the setting cluster or local",
 			"add the line :::cluster:"+leader+", or :::local:"+leader+" if every node is to run it")
@@ -198,7 +198,7 @@ func (p *parser) colocate(group string, leaders []string) {
 		refuse(leader, CodeValue,
 			"the groups "+textfile.Quote(group)+" and "+textfile.Quote(leader)+" that follow each other",
 			"one group that chooses the node", "remove one of the settings \"with\"")
-	case slices.Contains(t.Cluster, group): // otherwise policyOf has warned
+	case p.inCluster[group]: // otherwise policyOf has warned
 		policy.With = leader
 	}
 }
@@ -279,12 +279,7 @@ func (t *Table) After(group string) []string { return t.after[group] }
 
 // Followers returns the groups that start after a group, and stop before it.
 func (t *Table) Followers(group string) []string {
-	var all []string
-	for name, first := range t.after {
-		if slices.Contains(first, group) {
-			all = append(all, name)
-		}
-	}
+	all := slices.Clone(t.followers[group])
 	slices.Sort(all)
 	return all
 }
@@ -316,6 +311,7 @@ func (p *parser) orderAfter(group, first string) {
 			"an order", "remove one of the settings \"after\"")
 	} else if !slices.Contains(t.after[group], first) {
 		t.after[group] = append(t.after[group], first)
+		t.followers[first] = append(t.followers[first], group)
 	}
 }
 

@@ -3,6 +3,7 @@
 package cltab
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -74,7 +75,8 @@ func (p *parser) defaultLevels() {
 			}
 		}
 	}
-	for name, pos := range p.services {
+	for _, name := range slices.Sorted(maps.Keys(p.services)) { // the warnings of one line keep this order
+		pos := p.services[name]
 		startsService := func(l Line) bool { return l.Levels.Has(ServiceLevel) }
 		if p.table.Boot[name] == ServiceLevel && !slices.ContainsFunc(p.table.Group(name), startsService) {
 			p.Number = pos.Line
@@ -92,7 +94,7 @@ func (p *parser) local(s setting) error {
 		switch {
 		case !p.groups[name]:
 			p.reportUnknownTarget("group", name)
-		case slices.Contains(p.table.Cluster, name):
+		case p.inCluster[name]:
 			p.report(name, cluster.SeverityWarning, CodeValue, "the cluster group "+name+" in the setting local",
 				"a group that runs on each node", "remove it from this line")
 		default:
@@ -114,8 +116,8 @@ func (p *parser) addVolumes() {
 		p.table.Services = append(p.table.Services, name)
 		// A guest tests its own images.
 		if lines := p.table.Group(name); NeedsAllVolumes(lines) && !slices.ContainsFunc(lines, isGuestLine) {
-			levels, first, _ := p.runLevels(name)
-			p.table.Lines = slices.Insert(p.table.Lines, first, Line{
+			levels := p.runLevels(name)
+			p.addFirst(Line{
 				Group:    name,
 				Tag:      VolumesTag,
 				Levels:   Levels(strings.Join(append(levels, "test,"), ",")),

@@ -145,11 +145,15 @@ type Table struct {
 
 	slowChecks conf.Findings // see CheckStartPeriods
 
+	index groupIndex // see Group
+
 	policies map[string]*Policy  // by group
 	restarts map[string]Restarts // by group, from the setting "restarts"
 	checked  map[string]bool     // the groups that have checks
 	after    map[string][]string // by group: the groups that have to run before it
 	unclear  map[string]string   // groups that must not start, and why
+
+	followers map[string][]string // the inverse of after
 
 	resources map[[2]string]*resource // by group and tag
 
@@ -173,12 +177,40 @@ func (t *Table) Groups() []string {
 // Group returns the lines of a group in their order.
 func (t *Table) Group(name string) []Line {
 	var lines []Line
+	if t.index.covers(t.Lines) {
+		positions := t.index.positions[name]
+		lines = slices.Grow(lines, len(positions))
+		for _, i := range positions {
+			lines = append(lines, t.Lines[i])
+		}
+		return lines
+	}
+	// The caller has built this table, or has replaced the lines in its copy of a parsed one.
 	for _, l := range t.Lines {
 		if l.Group == name {
 			lines = append(lines, l)
 		}
 	}
 	return lines
+}
+
+// groupIndex finds the lines of a group without a search. Many callers ask for each group in turn, which would
+// otherwise take quadratic time.
+type groupIndex struct {
+	lines     []Line
+	positions map[string][]int // by group: the indices in lines, in ascending order
+}
+
+// covers reports whether the index was built for this slice, which must not be empty.
+func (x groupIndex) covers(lines []Line) bool {
+	return len(lines) > 0 && len(lines) == len(x.lines) && &lines[0] == &x.lines[0]
+}
+
+// addLine appends a line to the table and to its index.
+func (t *Table) addLine(l Line) {
+	t.index.positions[l.Group] = append(t.index.positions[l.Group], len(t.Lines))
+	t.Lines = append(t.Lines, l)
+	t.index.lines = t.Lines
 }
 
 // String formats the table without comments: first the settings, then the lines. Parsing the result

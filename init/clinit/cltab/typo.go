@@ -65,7 +65,7 @@ func (p *parser) reportUnknownSetting(s setting) {
 	}
 	// A near miss of "only" or "with" for a cluster group makes the table invalid. A more distant resemblance to a
 	// placement rule is a permissible error.
-	if group, _, _ := cutAssignment(s.value); restrictsPlacement(near) && slices.Contains(p.table.Cluster, group) {
+	if group, _, _ := cutAssignment(s.value); restrictsPlacement(near) && p.inCluster[group] {
 		severity = cluster.SeverityError
 	} else if word := cmp.Or(pacemakerConstraints[s.name], nearestSetting(s, []string{"only", "with"})); word != "" &&
 		p.reportIgnoredRule(s, word) {
@@ -86,7 +86,7 @@ func (p *parser) reportIgnoredRule(s setting, word string) bool {
 	value := cmp.Or(strings.Join(namesIn(right), ","), "NAME")
 	var lines []string
 	for _, group := range p.groupsIn(left) {
-		if slices.Contains(p.table.Cluster, group) {
+		if p.inCluster[group] {
 			lines = append(lines, ":::"+word+":"+group+"="+value)
 		}
 	}
@@ -150,7 +150,7 @@ func (p *parser) groupsIn(text string) []string {
 // reportMissingGroup reports a name in the setting "cluster" or "service" that matches no group. It may be a typo
 // for a group, which would then run on every node.
 func (p *parser) reportMissingGroup(m missingGroup) {
-	inCluster := func(group string) bool { return slices.Contains(p.table.Cluster, group) }
+	inCluster := func(group string) bool { return p.inCluster[group] }
 	intended := slices.DeleteFunc(p.nearestGroups(m.group), inCluster)
 	if len(intended) == 0 {
 		p.reportUnknownTarget("group", m.group)
@@ -176,7 +176,7 @@ func (p *parser) nearestGroups(name string) []string {
 		for _, group := range p.table.Groups() {
 			// Names that differ only in digits or punctuation, such as web1 and web2, are different groups and not a
 			// typo.
-			if !slices.Contains(p.table.Cluster, group) && (letters(group) != letters(name) || strings.EqualFold(group, name)) {
+			if !p.inCluster[group] && (letters(group) != letters(name) || strings.EqualFold(group, name)) {
 				all = append(all, group)
 			}
 		}
