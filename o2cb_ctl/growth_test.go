@@ -71,6 +71,38 @@ func BenchmarkGrowthClnbd(b *testing.B) {
 	})
 }
 
+// BenchmarkGrowthCltab is clinit check.
+func BenchmarkGrowthCltab(b *testing.B) {
+	atTwoSizes(b, "services", 30, func(b *testing.B, root string, services int) {
+		file := writeInput(b, root, "cltab", tableOfServices(services))
+		fixture.Measure(b, func() { expectCount(b, 1, fmt.Sprint(services, " groups"), "clinit", "check", file) })
+	})
+}
+
+// BenchmarkGrowthMetrics is o2cb_ctl metrics while clinit is stopped. The verdict then comes from the table, as it
+// does for status.
+func BenchmarkGrowthMetrics(b *testing.B) {
+	atTwoSizes(b, "services", 30, func(b *testing.B, root string, services int) {
+		writeInput(b, root, "etc/cltab", tableOfServices(services))
+		writeInput(b, root, "etc/hostname", "alpha\n")
+		writeInput(b, root, "proc/self/mountinfo", "22 1 8:1 / / rw,relatime - ext4 /dev/sda1 rw\n")
+		writeInput(b, root, "proc/filesystems", "nodev\tproc\n")
+		writeInput(b, root, "proc/modules", "")
+		fixture.Measure(b, func() { expectCount(b, 1, "o2cb_online 0", "o2cb_ctl", "--root", root, "metrics") })
+	})
+}
+
+// tableOfServices returns a cltab in which each service has a test, a server, an address and a check.
+func tableOfServices(services int) string {
+	var text []byte
+	for i := range services {
+		text = fmt.Appendf(text, ":::service:g%[1]d\ng%[1]d:disk:test,:test:mountpoint -q /srv/g%[1]d\n", i)
+		text = fmt.Appendf(text, "g%[1]d:server::respawn:/bin/sleep %[1]d\n:::check:g%[1]d=tcp:%[2]d\n", i, 8000+i)
+		text = fmt.Appendf(text, ":::address:g%d=2001:db8::%x/64@lo\n", i, i+1)
+	}
+	return string(text)
+}
+
 // atTwoSizes runs a benchmark at the usual size and at ten times that, each time with an empty root directory.
 func atTwoSizes(b *testing.B, unit string, usual int, benchmark func(b *testing.B, root string, size int)) {
 	for _, size := range []int{usual, 10 * usual} {

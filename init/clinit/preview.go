@@ -38,17 +38,6 @@ func PreviewTable(c Config, text string) (p Preview, err error) {
 		return p, err
 	}
 	saved = cmp.Or(saved, new(state))
-	e := edit{node: cmp.Or(c.node, member.NodeName()), running: make(map[string]string)}
-	e.old, _ = cltab.Parse(c.Table, saved.Table)
-	e.next, _ = cltab.Parse(c.Table, text)
-
-	// Find the units that only the new table has.
-	for _, l := range e.next.Lines {
-		same := func(old cltab.Line) bool { return old.Unit() == l.Unit() }
-		if l.Unit() != "" && !slices.ContainsFunc(e.old.Lines, same) && !slices.Contains(p.Units, l.Unit()) {
-			p.Units = append(p.Units, l.Unit())
-		}
-	}
 
 	// Without a report, no daemon runs. Any saved group that is active has then been left running.
 	report, err := ReadReport(c)
@@ -58,7 +47,16 @@ func PreviewTable(c Config, text string) (p Preview, err error) {
 		}
 	}
 	p.Running = err == nil
-	if !p.Running || text == saved.Table || text == "" {
+	// Each start and stop of a group comes here, mostly without an edit. Then nothing has to be parsed.
+	if text == saved.Table || text == "" {
+		return p, nil
+	}
+
+	e := edit{node: cmp.Or(c.node, member.NodeName()), running: make(map[string]string)}
+	e.old, _ = cltab.Parse(c.Table, saved.Table)
+	e.next, _ = cltab.Parse(c.Table, text)
+	p.Units = e.newUnits()
+	if !p.Running {
 		return p, nil
 	}
 
@@ -85,6 +83,21 @@ type edit struct {
 	running   map[string]string // the node of each group that offers its service
 	stopping  []string          // the groups that stop, so that those which start after them have to stop too
 	effects   []string
+}
+
+// newUnits returns the units that only the new table has.
+func (e *edit) newUnits() (units []string) {
+	seen := make(map[string]bool)
+	for _, l := range e.old.Lines {
+		seen[l.Unit()] = true
+	}
+	for _, l := range e.next.Lines {
+		if unit := l.Unit(); unit != "" && !seen[unit] {
+			seen[unit] = true
+			units = append(units, unit)
+		}
+	}
+	return units
 }
 
 func (e *edit) addEffect(name, format string, args ...any) {

@@ -231,12 +231,12 @@ func (o Obstacle) WithoutNode() Obstacle {
 
 // StoredLevel returns the level that the cluster wanted for a group when this node was last in it, or "". It needs no daemon.
 func (c Config) StoredLevel(group string) (string, error) {
-	return member.StoredLevel(c.withDefaults().withClusterDefaults().persistentDir, group)
+	return member.StoredLevel(c.withDefaults().withPersistentDir().persistentDir, group)
 }
 
 // StoredHalt reports whether the cluster was halted when this node was last in it. It needs no daemon.
 func (c Config) StoredHalt() bool {
-	return member.StoredHalt(c.withDefaults().withClusterDefaults().persistentDir)
+	return member.StoredHalt(c.withDefaults().withPersistentDir().persistentDir)
 }
 
 // savedReport is the content of the report file.

@@ -113,3 +113,15 @@ func TestStoredLocalData(t *testing.T) {
 		t.Errorf("got %v", got)
 	}
 }
+
+// TestStoredLevelIsCheap: the verdict asks for each group, so a call must not read the cluster's nodes. Allocations
+// stand for the work.
+func TestStoredLevelIsCheap(t *testing.T) {
+	c := Config{Dir: t.TempDir()}
+	file := testing.AllocsPerRun(10, func() { _, _ = member.StoredLevel(filepath.Join(c.Dir, "wishes"), "db") })
+	nodes := testing.AllocsPerRun(10, func() { member.NodeName() })
+	got := testing.AllocsPerRun(10, func() { _, _ = c.StoredLevel("db") })
+	if got >= file+nodes {
+		t.Errorf("StoredLevel makes %.0f allocations; its file needs %.0f, and the node's name %.0f", got, file, nodes)
+	}
+}

@@ -40,7 +40,10 @@ func (f *facts) readOutside(root string) {
 	}
 	config := clinit.Config{Dir: filepath.Join(root, clinit.DefaultDir)}
 	f.outside.halted = config.StoredHalt()
-	table, _, _ := cltab.Load(filepath.Join(root, cltab.DefaultPath)) // only root can read a private table
+	table := f.table // readClinit has parsed it if the daemon is stopped
+	if table == nil {
+		table, _, _ = cltab.Load(filepath.Join(root, cltab.DefaultPath)) // only root can read a private table
+	}
 	if table == nil || f.outside.halted {
 		return
 	}
