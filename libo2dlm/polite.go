@@ -62,25 +62,41 @@ const (
 // leave requests in the kernel.
 func (a flagAnswer) mayBeUp() bool { return a == flagIsUp || a == flagIsLate }
 
-// testFlag finds out whether another node holds the lock at a level that excludes this one. It waits for a place
-// in turns, and then takes lockflag.Timeout at most. It may be called on a wait thread.
-func (r *resource) testFlag(turns chan struct{}, dir *lockdir.Dir, level Level) flagAnswer {
+// testQueue limits the tests of flags that run at the same time.
+type testQueue struct {
+	// A test has a turn while its request waits for the answer. Without this limit, many tests would make each other
+	// late, and never end.
+	turns chan struct{}
+
+	// A test has a slot (see chore.go) until it ends, even if it is late.
+	slots chan struct{}
+}
+
+func newTestQueue(turns int) testQueue {
+	return testQueue{turns: make(chan struct{}, turns), slots: newSlots()}
+}
+
+// testFlag finds out whether another node holds the lock at a level that excludes this one. It waits for a turn,
+// and then takes lockflag.Timeout at most. It may be called on a wait thread.
+func (r *resource) testFlag(tests testQueue, dir *lockdir.Dir, level Level) flagAnswer {
 	d, lock := r.domain, r.name
 	// A process that is killed during its test leaves a stale flag too.
 	if !lockflag.IsSwept(d.claimDir, dir.FD) {
 		return flagIsUnknown
 	}
-	turns <- struct{}{}
-	defer func() { <-turns }()
+	tests.turns <- struct{}{}
+	defer func() { <-tests.turns }()
 	if !r.hasWaiter() {
 		return flagIsLate
 	}
 	answer := flagIsUnknown
 	done := make(chan struct{})
+	returned := make(chan struct{})
+	defer close(returned)
 	d.mu.Lock()
-	d.beginChore(dir, func(hasThread bool) {
+	d.beginChore(dir, tests.slots, returned, func(refused error) {
 		defer close(done)
-		if !hasThread {
+		if refused != nil {
 			return
 		}
 		switch raised, err := lockflag.IsRaised(dir, lock, level.mode()); {

@@ -5,7 +5,8 @@
 // In TestChaos, programs with several goroutines use a few locks and leases, and join and close domains.
 // Meanwhile programs are killed, containers are frozen, nodes lose
 // power or their network, and messages are delayed or dropped. Package history then checks what the programs have
-// recorded. Other tests build deliberately broken libraries, to show that this check can fail.
+// recorded. A program also fails if its threads or descriptors grow.
+// Other tests build deliberately broken libraries, to show that this check can fail.
 //
 // In TestAllCalls, programs make each call of the library with each option, on new names too, and remove locks. They run as
 // root and as two users, with their own or a read-only /run, and in a PID namespace. Programs are killed, but no node fails.

@@ -88,9 +88,8 @@ func (g *guest) readClock(tb lab.TB, worker string) {
 const cgroups = "/tmp/cgroups"
 
 // start starts a program. A container has its own cgroup and its own /run.
-func (g *guest) start(tb lab.TB, worker string, number uint32, domain, disk string, inContainer bool) *program {
+func (g *guest) start(tb lab.TB, number uint32, args []string, inContainer bool) *program {
 	tb.Helper()
-	args := []string{installed(worker), "use", fmt.Sprint(number), domain, disk, fmt.Sprint(resources), fmt.Sprint(goroutines)}
 	var cgroup string
 	if inContainer {
 		cgroup = fmt.Sprint(cgroups, "/", number)
@@ -133,6 +132,9 @@ func (g *guest) finish(tb lab.TB, h *history.History) {
 		r, err := p.Await(context.Background())
 		if !p.doomed && (err != nil || r.Status != 0) {
 			tb.Errorf("a program on %s: status %d, %v: %s", g.node.Name(), r.Status, err, strings.TrimSpace(r.Stderr))
+		}
+		if !p.doomed && r.Status == 0 && r.Stderr != "" {
+			tb.Logf("a program on %s: %s", g.node.Name(), strings.TrimSpace(r.Stderr))
 		}
 		l, err := history.ReadLog(p.Stdout())
 		if err != nil {

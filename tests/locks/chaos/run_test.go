@@ -3,6 +3,7 @@
 package chaos
 
 import (
+	"fmt"
 	"strings"
 	"syscall"
 	"time"
@@ -66,14 +67,20 @@ func (r *run) start(g *guest) *program {
 		worker = r.released[r.old%len(r.released)]
 		r.old++
 	}
-	return g.start(r.tb, worker, r.started, r.domain, r.cluster.Disk(1), false)
+	return g.start(r.tb, r.started, r.command(worker), false)
+}
+
+// command returns the command line of the next program. Only today's library must keep its threads and descriptors bounded.
+func (r *run) command(worker string) []string {
+	return []string{installed(worker), "use", fmt.Sprint(r.started), r.domain, r.cluster.Disk(1),
+		fmt.Sprint(resources), fmt.Sprint(goroutines), fmt.Sprint(worker == r.worker)}
 }
 
 // startContainer starts a program in a container.
 func (r *run) startContainer(g *guest) *program {
 	r.tb.Helper()
 	r.started++
-	return g.start(r.tb, r.worker, r.started, r.domain, r.cluster.Disk(1), true)
+	return g.start(r.tb, r.started, r.command(r.worker), true)
 }
 
 // end ends the programs and returns what is wrong with their history.

@@ -3,6 +3,7 @@
 package chaos
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"os"
 	"time"
@@ -153,11 +154,19 @@ func (r *run) die(i int, how func()) {
 	for _, p := range r.guests[i].programs {
 		p.doomed = true
 	}
+	// The removal of a lock whose master is dead blocks the domain's directory. The background work of the
+	// programs on that node must not pile up behind it.
+	survivor := r.guests[0].node
+	anchor := fmt.Sprintf("/dlm/%s/anchor%d", r.domain, len(r.gone))
+	r.guests[i].node.MustShell(": >" + anchor)
+	survivor.MustShell(": >" + anchor)
 	before := hostNow()
 	how()
+	removal := survivor.Start(lab.Command{Args: []string{"rm", anchor}})
 	r.tb.Logf("%s died", r.guests[i].node.Name())
 	r.slowDown(i)
 	r.rejoin(i)
+	removal.Wait()
 	for _, g := range r.guests {
 		g.node.MustRun("rm", "-f", slowFile)
 	}

@@ -26,8 +26,9 @@ const usage = `usage: worker clock
          prints who of this guest waits for what nothing can end
        worker torture DOMAIN LOCK TIMES PROGRAMS
          takes a lock that it shares with programs in C
-       worker use PROCESS DOMAIN DISK RESOURCES GOROUTINES
-         uses locks until SIGTERM; PROCESS is a number that no other program has`
+       worker use PROCESS DOMAIN DISK RESOURCES GOROUTINES BOUNDED
+         uses locks until SIGTERM; PROCESS is a number that no other program has;
+         if BOUNDED is true, it complains when its threads or descriptors grow`
 
 func main() {
 	var err error
@@ -38,7 +39,7 @@ func main() {
 		err = showWaits()
 	case len(args) == 5 && args[0] == "torture":
 		err = torture(args[1:])
-	case len(args) == 6 && args[0] == "use":
+	case len(args) == 7 && args[0] == "use":
 		err = use(args[1:])
 	default:
 		err = fmt.Errorf("%s", usage)
@@ -49,7 +50,7 @@ func main() {
 	}
 }
 
-// use PROCESS DOMAIN DISK RESOURCES GOROUTINES.
+// use PROCESS DOMAIN DISK RESOURCES GOROUTINES BOUNDED.
 func use(args []string) error {
 	var numbers [3]int
 	for i, text := range []string{args[0], args[3], args[4]} {
@@ -60,14 +61,19 @@ func use(args []string) error {
 		numbers[i] = n
 	}
 	process, resources, goroutines := uint32(numbers[0]), numbers[1], numbers[2]
-
-	stop, stopped := signal.NotifyContext(context.Background(), syscall.SIGTERM)
-	defer stopped()
-	d, err := libo2dlm.Join(stop, args[1], joinOptions(process))
+	bounded, err := strconv.ParseBool(args[5])
 	if err != nil {
 		return err
 	}
+
+	stop, stopped := signal.NotifyContext(context.Background(), syscall.SIGTERM)
+	defer stopped()
 	files, err := openFiles(args[2])
+	if err != nil {
+		return err
+	}
+	descriptors := countEntries(descriptorsDir)
+	d, err := libo2dlm.Join(stop, args[1], joinOptions(process))
 	if err != nil {
 		return err
 	}
@@ -86,9 +92,19 @@ func use(args []string) error {
 	all.Go(func() { owner.own(stop) })
 	visitor := newUser(nil, mutexes, files, record.goroutine(goroutines+1))
 	all.Go(func() { visitor.visit(stop, args[1]) })
+	check := func(err error) {
+		if err != nil {
+			record.complain(err)
+		}
+	}
+	all.Go(func() { check(holdBriefly(stop, d, process)) })
+	if bounded {
+		all.Go(func() { check(watchGrowth(stop)) })
+	}
 	all.Wait()
-	if err := d.Close(); err != nil {
-		record.complain(err)
+	check(d.Close())
+	if bounded {
+		check(awaitDescriptors(descriptors))
 	}
 	record.end()
 	return nil
