@@ -32,7 +32,10 @@
 // # Guarantees
 //
 // A lock has one Exclusive holder or any number of Shared holders. It never expires.
-// A wait ends with its context. Give that a deadline, or its request delays the process's exit: see [Domain.Lock].
+//
+// A wait ends with its context, but a request in the kernel cannot be cancelled, and delays the process's exit.
+// A call with a deadline avoids such a request while another node has held the lock Exclusive for a tenth of a second.
+// It cannot while it waits for readers, also those of a [Mutex], or behind another node's waiter. See [Domain.Lock].
 //
 // The calls of one process are served in order. The processes of a node take turns, though
 // one may be overtaken a few times. Two nodes take turns. Among three or more nodes there is

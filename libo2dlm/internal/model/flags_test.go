@@ -16,6 +16,8 @@ const (
 	testsLate           // the gate's value says that a flag may be raised
 	endsLateTest        // like endsEarlyTest
 	awaitsLock          // in the kernel
+	caches              // a Mutex has the lock, but no writer
+	writesCached        // its writer has found the lock cached, so it has no gate
 	holdsYoung          // it has the lock and the gate
 	holdsRaised         // it also has the flag, and has yet to close the gate
 	holdsFlagged        // it has the lock and the flag
@@ -28,9 +30,12 @@ type party struct {
 	gate    bool // the program has the gate
 	flag    bool // the node holds or caches the flag
 	patient bool // the call has no deadline, so it ignores flags
+	reader  bool // the call is a Lock or RLock for the shared level; its hold ends at once
+	early   bool // the call has found no flag while a Mutex cached the lock, or before its writer had one
+	passed  bool // a write that had a flag has ended while this call polled
 }
 
-func (p party) holds() bool { return p.phase >= holdsYoung && p.phase <= holdsFlagged }
+func (p party) holds() bool { return p.phase >= caches && p.phase <= holdsFlagged }
 
 // usesFlag reports whether the program has the flag open or claimed, so that a sweep leaves it alone.
 func (p party) usesFlag() bool {
@@ -48,11 +53,13 @@ type parties struct {
 
 // flagRules names the steps that are left out.
 type flagRules struct {
-	noKeptGate, noHint, noLateTest, noSweep bool
+	noKeptGate, noHint, noLateTest, noSweep              bool
+	noHintAtUnlock, noReleaseAfterFlag, noGateForReaders bool
 }
 
 const (
 	leftBehind = "a call that can give up waits in the kernel for a holder that has a flag"
+	starved    = "a Mutex raises its flag again before a call that polls has had the lock"
 	staleFlag  = "a flag stays although no program runs"
 )
 
@@ -61,17 +68,22 @@ func (r flagRules) next(s parties, visit func(parties, event)) (fault string) {
 	stale, quiet := false, true
 	for i, p := range s.all {
 		var others party
-		held := false
+		held, unflagged := false, false
 		for j, o := range s.all {
 			if j != i {
 				others.gate = others.gate || o.gate
 				others.flag = others.flag || o.flag
 				held = held || o.holds()
+				unflagged = unflagged || o.phase == caches || o.phase == writesCached
+				if p.passed && o.phase == holdsFlagged {
+					return starved
+				}
 			}
 		}
-		if p.phase == awaitsLock && !p.patient && held {
+		if p.phase == awaitsLock && !p.patient && !p.early && held {
 			return leftBehind
 		}
+		r.unlock(s, i, visit)
 		stale = stale || p.flag && r.noSweep
 		quiet = quiet && p.phase == resting
 		try := func(step func(p *party, hint *bool) string) {
@@ -80,8 +92,12 @@ func (r flagRules) next(s parties, visit func(parties, event)) (fault string) {
 				visit(after, event{"program", i, action})
 			}
 		}
-		try(func(p *party, hint *bool) string { return r.proceed(p, hint, others, held) })
-		for _, step := range []func(*party) string{lockWithDeadline, lockWithoutDeadline, giveUp, kill, r.sweep} {
+		try(func(p *party, hint *bool) string {
+			// The manual names this exception: the holder has no flag yet, and no gate.
+			p.early = p.early || p.phase == testsLate && unflagged
+			return r.proceed(p, hint, others, held)
+		})
+		for _, step := range []func(*party) string{lockWithDeadline, lockWithoutDeadline, r.readWithDeadline, giveUp, kill, r.sweep} {
 			try(func(p *party, _ *bool) string { return step(p) })
 		}
 	}
@@ -127,8 +143,21 @@ func (r flagRules) proceed(p *party, hint *bool, others party, held bool) (actio
 			return ""
 		}
 		*hint = *hint && p.patient
+		if p.reader {
+			*p = party{flag: p.flag}
+			return "reads"
+		}
 		*p = party{phase: holdsYoung, gate: !r.noKeptGate, flag: p.flag}
 		return "holds the lock"
+	case caches:
+		p.phase = writesCached
+		return "locks its Mutex again"
+	case writesCached:
+		if others.flag {
+			return ""
+		}
+		p.flag, p.phase = true, holdsFlagged
+		return "raises the flag"
 	case holdsYoung:
 		if others.flag {
 			return ""
@@ -144,6 +173,38 @@ func (r flagRules) proceed(p *party, hint *bool, others party, held bool) (actio
 		return "removes the flag"
 	}
 	return ""
+}
+
+// unlock is the Unlock of a Mutex that keeps the lock. giveUp has the one that releases it. The model leaves out the
+// hold-off, during which a Mutex may pass a waiter.
+func (r flagRules) unlock(s parties, i int, visit func(parties, event)) {
+	p := &s.all[i]
+	switch {
+	case p.phase == holdsYoung:
+		s.hint = s.hint || !r.noHintAtUnlock
+	case p.phase == writesCached:
+	case p.phase == holdsFlagged && r.noReleaseAfterFlag:
+		p.flag = false
+		for j := range s.all {
+			s.all[j].passed = s.all[j].phase == testsLate
+		}
+	default:
+		return
+	}
+	p.gate, p.phase = false, caches
+	visit(s, event{"program", i, "unlocks its Mutex"})
+}
+
+// readWithDeadline begins a shared request whose nonblocking attempt was refused.
+func (r flagRules) readWithDeadline(p *party) (action string) {
+	if p.phase != resting {
+		return ""
+	}
+	p.phase, p.reader = awaitsGate, true
+	if r.noGateForReaders {
+		p.phase = awaitsLock
+	}
+	return "reads with a deadline"
 }
 
 func lockWithDeadline(p *party) (action string) {
@@ -194,8 +255,9 @@ func (r flagRules) sweep(p *party) (action string) {
 
 func TestFlags(t *testing.T) {
 	expect(t, search(flagRules{}.next), "")
-	for _, broken := range []flagRules{{noKeptGate: true}, {noHint: true}, {noLateTest: true}} {
+	for _, broken := range []flagRules{{noKeptGate: true}, {noHint: true}, {noLateTest: true}, {noHintAtUnlock: true}, {noGateForReaders: true}} {
 		expect(t, search(broken.next), leftBehind)
 	}
+	expect(t, search(flagRules{noReleaseAfterFlag: true}.next), starved)
 	expect(t, search(flagRules{noSweep: true}.next), staleFlag)
 }

@@ -30,6 +30,7 @@ func TestFlags(t *testing.T) {
 		{"cron", testCron},
 		{"value", testRefusalKeepsValue},
 		{"late grant", testLateGrant},
+		{"mutex", testRefusedMutex},
 		{"many pollers", testManyPollers},
 		{"stopped sweep", testStoppedSweep},
 		{"offline", testOfflineAfterRefusal},
@@ -140,6 +141,51 @@ func listen(d *libo2dlm.Domain, args []string) error {
 	fmt.Println("wanted")
 	<-term
 	return h.Release()
+}
+
+// writeMutex RESOURCE locks a Mutex that it has cached, says "held", and unlocks at SIGTERM. It then writes without a
+// pause, each time long enough for a flag, until the next SIGTERM.
+func writeMutex(d *libo2dlm.Domain, args []string) error {
+	term := make(chan os.Signal, 1)
+	signal.Notify(term, syscall.SIGTERM)
+	defer signal.Stop(term)
+	m := d.Mutex(args[0], nil).Locker()
+	m.Lock()
+	m.Unlock() //nolint:staticcheck // the first write only fills the cache
+	m.Lock()
+	fmt.Println("held")
+	<-term
+	m.Unlock()
+	for len(term) == 0 {
+		m.Lock()
+		time.Sleep(200 * time.Millisecond)
+		m.Unlock()
+	}
+	return nil
+}
+
+// timedMutex RESOURCE TIMEOUT calls RLock and then Lock of a Mutex, and says for each "locked" or "timeout".
+func timedMutex(d *libo2dlm.Domain, args []string) error {
+	timeout, err := time.ParseDuration(args[1])
+	if err != nil {
+		return err
+	}
+	m := d.Mutex(args[0], nil)
+	call := func(lock func(context.Context) error, unlock func()) error {
+		ctx, cancel := context.WithTimeout(context.Background(), timeout)
+		defer cancel()
+		switch err := lock(ctx); {
+		case err == nil:
+			unlock()
+			fmt.Println("locked")
+		case errors.Is(err, context.DeadlineExceeded):
+			fmt.Println("timeout")
+		default:
+			return err
+		}
+		return nil
+	}
+	return errors.Join(call(m.RLock, m.RUnlock), call(m.Lock, m.Unlock))
 }
 
 const (
@@ -287,6 +333,26 @@ func testLateGrant(t *testing.T, c *lab.Cluster) {
 	good(t, holder)
 	good(t, try)
 	c.Node(1).MustShell("! " + listFiles + " | grep late")
+}
+
+// A program whose calls of a Mutex have timed out exits while the writer continues. Endless writes do not starve such calls.
+func testRefusedMutex(t *testing.T, c *lab.Cluster) {
+	const lock = "shard"
+	want := func(timeout, output string) {
+		t.Helper()
+		if r := c.Node(1).RunSelf("timedmutex", lock, timeout); r.Status != 0 || r.Stdout != output {
+			t.Fatalf("calls with a timeout of %s, want %q: %+v", timeout, output, r)
+		}
+	}
+	want("1m", "locked\nlocked\n") // a node's first request would pass the gate in any case
+	writer := c.Node(0).StartSelf("writemutex", lock)
+	writer.WaitLine("held")
+	awaitFlag(t, c.Node(0), lock)
+	want("300ms", "timeout\ntimeout\n")
+	writer.Kill(syscall.SIGTERM)
+	want("1m", "locked\nlocked\n")
+	writer.Kill(syscall.SIGTERM)
+	good(t, writer)
 }
 
 // Calls that poll many flags must not make each other's tests late, or none would see its flag go.

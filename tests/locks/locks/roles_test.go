@@ -41,6 +41,8 @@ func TestMain(m *testing.M) {
 		"hold":        role(hold),
 		"awaitjobs":   role(awaitJobs),
 		"jobs":        role(jobs),
+		"timedmutex":  role(timedMutex),
+		"writemutex":  role(writeMutex),
 		"refusedjobs": role(refusedJobs),
 		"listen":      role(listen),
 		"mixed":       role(mixed),

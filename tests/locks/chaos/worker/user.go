@@ -101,8 +101,20 @@ func (u *user) once(ctx context.Context) error {
 const burst = 200
 
 func (u *user) mutex(ctx context.Context, resource int, level libo2dlm.Level) error {
-	for range 1 + rand.IntN(burst) {
-		if err := u.mutexOnce(ctx, resource, level); err != nil {
+	// A call with a deadline looks at flags.
+	if rand.IntN(2) == 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, time.Hour)
+		defer cancel()
+	}
+	// In some bursts one use lasts: the first, or the second, which usually finds the lock cached.
+	long := rand.IntN(80)
+	for i := range 1 + rand.IntN(burst) {
+		var pause time.Duration
+		if i == long && i < 2 {
+			pause = rand.N(longHold)
+		}
+		if err := u.mutexOnce(ctx, resource, level, pause); err != nil {
 			return err
 		}
 	}
@@ -112,10 +124,10 @@ func (u *user) mutex(ctx context.Context, resource int, level libo2dlm.Level) er
 func (u *user) mutexDeadline(ctx context.Context, resource int, level libo2dlm.Level) error {
 	ctx, cancel := context.WithTimeout(ctx, randomTimeout())
 	defer cancel()
-	return ignoreTimeout(u.mutexOnce(ctx, resource, level))
+	return ignoreTimeout(u.mutexOnce(ctx, resource, level, 0))
 }
 
-func (u *user) mutexOnce(ctx context.Context, resource int, level libo2dlm.Level) error {
+func (u *user) mutexOnce(ctx context.Context, resource int, level libo2dlm.Level, pause time.Duration) error {
 	m := u.mutexes[resource]
 	lock, unlock := m.Lock, m.Unlock
 	if level == libo2dlm.Shared {
@@ -125,7 +137,9 @@ func (u *user) mutexOnce(ctx context.Context, resource int, level libo2dlm.Level
 		return err
 	}
 	defer unlock()
-	return u.exercise(access{resource, level, history.Mutex, u.record.begin()}, m)
+	a := access{resource, level, history.Mutex, u.record.begin()}
+	time.Sleep(pause)
+	return u.exercise(a, m)
 }
 
 func (u *user) lock(ctx context.Context, resource int, level libo2dlm.Level, how history.How) error {
