@@ -12,7 +12,7 @@ import (
 )
 
 // This file runs chores. A chore is work in the background that leaves a file behind if the process exits during it, such
-// as the removal of a flag or of an unused file. So Close waits for it.
+// as the removal of a flag or of an unused file. So Close waits for it, and also for polite requests.
 //
 // A dead node can block a chore in the kernel until it is declared dead. If that chore is an unlink, it also blocks
 // each lookup of a new name in the domain's directory. A blocked chore occupies a thread, and the Go runtime keeps

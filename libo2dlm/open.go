@@ -170,9 +170,11 @@ func (r *resource) open(dir *lockdir.Dir, name *lockfd.Name, level Level, how qu
 	}
 	for pause := lockfd.MinRetry; ; pause = min(2*pause, lockfd.MaxRetry) {
 		fd, created, err := dlmfs.Take(dir.FD, &name[0], level.mode().Access()|flags)
-		if created && err == unix.ETXTBSY && name == &r.file {
+		if created && name == &r.file {
 			r.created = true
-			dir.SetNew(r.name, true) // the file exists now, but the DLM has never granted it to this node
+			if err == unix.ETXTBSY {
+				dir.SetNew(r.name, true) // the file exists now, but the DLM has never granted it to this node
+			}
 		}
 		// ENOENT means that the domain's directory was removed, and the caller joins the domain again.
 		// EAGAIN means that another process of this node is opening or removing the lock.

@@ -24,7 +24,8 @@ import (
 //     It tests again at the gate. If the flag is raised, it gives the gate up, and polls until its grace ends.
 //   - A Lock polls while it holds the gate. That keeps its place, and it can close the gate at any time.
 //
-// A polite request that fails also removes the files that it has created. A caller without a hold could not.
+// A polite request that fails, or is granted too late, also removes the files that it has created.
+// A caller without a hold could not.
 
 const (
 	// The pause between two tests of a flag is minPoll, plus a part of the time that the request has polled. A Lock
@@ -261,13 +262,9 @@ func (r *resource) hasPoliteWaiter() bool {
 // before they existed.
 func (b *blockingRequest) lockOrRemove(claimFD int) (int, error) {
 	r := b.resource
-	d := r.domain
-	d.mu.Lock()
-	d.chores++
-	d.mu.Unlock()
-	defer d.endChore()
 	fd, err := b.lock(true)
 	if err == nil && b.resume() {
+		b.created = true // the waiter can still leave before the grant reaches it
 		return fd, nil
 	}
 	if err == nil {
@@ -278,7 +275,7 @@ func (b *blockingRequest) lockOrRemove(claimFD int) (int, error) {
 	// A removal needs the exclusive claim, and no user in another group: see package claim.
 	exclusive := lockfd.Range(unix.F_WRLCK, lockfd.OffsetOf(&r.file), claim.ClaimByte, 1)
 	if lockfd.SetRange(claimFD, exclusive) == nil && !b.mark.SeesForeignUser() {
-		_ = d.unlinkFiles(b.dir, r.name, b.queues)
+		_ = r.domain.unlinkFiles(b.dir, r.name, b.queues)
 	}
 	return lockfd.None, err
 }
