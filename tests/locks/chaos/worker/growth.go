@@ -11,9 +11,9 @@ import (
 	"github.com/o2cb-go/o2cb/libo2dlm"
 )
 
-// A program has eight goroutines that use locks, so it needs a fixed number of threads and descriptors, whatever
-// happens to other nodes. These limits are about twice the highest counts that were seen. Work that piles up in each
-// tick of the library exceeds them within three seconds.
+// A program has a few goroutines that use locks, so it needs a fixed number of threads and descriptors, whatever
+// happens to other nodes. About 20 threads and 55 descriptors are usual. Work that piles up in each tick of the library
+// exceeds these limits within three seconds.
 const (
 	maxThreads     = 70
 	maxDescriptors = 120
