@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
+	"github.com/o2cb-go/o2cb/libo2dlm/internal/valueblock"
 )
 
 // ErrCountAhead is returned by Once when the last count is so far ahead that a clock must be wrong.
@@ -17,7 +18,8 @@ var ErrCountAhead = errors.New("the last count is far ahead")
 
 // Once reports true to one caller in the cluster for each n. It reports false to all others, and
 // for an n that is not above the last one. Use it for a job that all nodes start at the same time
-// and only one is to run: n is the time at which the job is due, and name is the job's name.
+// and only one is to run: n is the time at which the job is due, and name is the job's name. All nodes must
+// compute the same n, such as uint64(time.Now().Truncate(time.Hour).Unix()) for an hourly job.
 //
 // The last n is the value of the lock called name, which must have no other use. That value can be
 // lost (see Hold.SetValue), so each node that calls Once keeps a copy. After a loss, only a node
@@ -43,7 +45,7 @@ func (d *Domain) Once(ctx context.Context, name string, n uint64) (first bool, e
 	}
 	defer func() { err = errors.Join(err, h.Release()) }()
 	local := d.recordCopy(name)
-	if err := restoreRecord(h, local); err != nil {
+	if err := restoreRecord(h, local, n); err != nil {
 		return false, err
 	}
 	defer saveRecord(h, local)
@@ -70,16 +72,34 @@ func (d *Domain) recordCopy(name string) dlmfs.RecordCopy {
 	return dlmfs.RecordCopy{Dir: d.claimDir, DiskDir: d.recordDir, Domain: d.name, Lock: name}
 }
 
-// restoreRecord replaces a lost value with this node's copy, if there is one.
-func restoreRecord(h *Hold, local dlmfs.RecordCopy) error {
+// restoreRecord replaces a lost value with this node's copy, if there is one. It also replaces an older value, which a node
+// that has missed the last n may have restored.
+func restoreRecord(h *Hold, local dlmfs.RecordCopy, n uint64) error {
 	block, err := h.RawValue()
-	if err != nil || !dlmfs.IsBlank(block) {
+	if err != nil {
 		return err
 	}
-	if saved, _ := local.Load(); saved != nil {
+	saved, _ := local.Load()
+	if saved == nil {
+		return nil
+	}
+	current, isCount := countIn(block)
+	seen, _ := countIn(saved)
+	// A node that was off during the recovery from a wrong clock must not bring the wrong count back.
+	isWrong := seen >= n && countAhead(n, seen, time.Now())
+	if dlmfs.IsBlank(block) || isCount && current < seen && !isWrong {
 		return h.SetRawValue(saved)
 	}
 	return nil
+}
+
+// countIn returns the count in a value block. ok is false if the block has none.
+func countIn(block []byte) (n uint64, ok bool) {
+	frame, err := valueblock.Parse(block)
+	if err != nil || len(frame.Value) != 8 {
+		return 0, false
+	}
+	return binary.LittleEndian.Uint64(frame.Value), true
 }
 
 // saveRecord brings this node's copy up to date.

@@ -102,6 +102,11 @@ func TestOnceAfterLoss(t *testing.T) {
 		want("after a reboot", d, now, false, nil)
 	}
 
+	want("a count that only one node sees", nodes[0], now+1, true, nil)
+	fixture.Must(t, os.Truncate(filepath.Join(mount, domain, "job"), 0))
+	want("the other node restores its older copy", nodes[1], now, false, nil)
+	want("the newer copy counts", nodes[0], now+1, false, nil)
+
 	want("with a wrong clock", nodes[0], now+1e6, true, nil)
 	want("after the wrong clock", nodes[1], now+1, false, libo2dlm.ErrCountAhead)
 	if _, err := nodes[1].Once(t.Context(), "job", now+1); !strings.Contains(fmt.Sprint(err), `Domain.Remove("job") on each node`) {
