@@ -238,8 +238,8 @@ const late = 300 * time.Millisecond
 var noTime = context.DeadlineExceeded
 
 // forTests are the methods that only tests have.
-var forTests = []string{"Domain.ClaimFlag", "Domain.DelayRequests", "Domain.ExpireCache", "Domain.FlagsAreSettled", "Domain.FreezeCache",
-	"Domain.HoldWatch", "Domain.IsTicking",
+var forTests = []string{"Domain.BlockFirstTests", "Domain.ClaimFlag", "Domain.DelayRequests", "Domain.ExpireCache",
+	"Domain.FlagsAreSettled", "Domain.FreezeCache", "Domain.HoldWatch", "Domain.IsTicking",
 	"Domain.Leaving", "Domain.PretendCluster", "Domain.Requests", "Domain.Resources", "Domain.Waiting", "Lease.EndProcess"}
 
 // Every method is in the table.

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"runtime"
 	"sync"
 	"testing"
@@ -87,4 +88,36 @@ func TestRetriedJoinTakesOneThread(t *testing.T) {
 	if n := goroutinesIn("openDir"); n != 1 {
 		t.Errorf("%d attempts are blocked", n)
 	}
+}
+
+// While a dead node blocks the tests of flags, calls with a deadline do not queue for a test that cannot start. Each would
+// otherwise take three timeouts, and only four could wait at the same time.
+func TestBlockedTestsDelayNoLock(t *testing.T) {
+	const locks = 40
+	mount := sweptMount(t)
+	writer, err := libo2dlm.JoinNode(t.Context(), domain, mount, filepath.Join(mount, "other-node"), libo2dlm.JoinOptions{})
+	fixture.Must(t, err)
+	defer writer.Close()
+	d := joinNode(t, mount, libo2dlm.JoinOptions{})
+	for i := range locks {
+		m := writer.Mutex(fmt.Sprint("r", i), &libo2dlm.MutexOptions{Idle: -1})
+		fixture.Must(t, m.Lock(t.Context()))
+		m.Unlock()
+	}
+	defer d.BlockFirstTests()()
+
+	ctx, cancel := context.WithTimeout(t.Context(), 20*lockflag.Timeout)
+	defer cancel()
+	var all sync.WaitGroup
+	for i := range locks {
+		all.Go(func() {
+			m := d.Mutex(fmt.Sprint("r", i), nil)
+			if err := m.Lock(ctx); err != nil {
+				t.Error(err)
+				return
+			}
+			m.Unlock()
+		})
+	}
+	all.Wait()
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -71,10 +72,13 @@ type testQueue struct {
 
 	// A test has a slot (see chore.go) until it ends, even if it is late.
 	slots chan struct{}
+
+	// late counts the tests that have a slot, and that have taken longer than lockflag.Timeout.
+	late *atomic.Int32
 }
 
 func newTestQueue(turns int) testQueue {
-	return testQueue{turns: make(chan struct{}, turns), slots: newSlots()}
+	return testQueue{turns: make(chan struct{}, turns), slots: newSlots(), late: new(atomic.Int32)}
 }
 
 // testFlag finds out whether another node holds the lock at a level that excludes this one. It waits for a turn,
@@ -90,23 +94,40 @@ func (r *resource) testFlag(tests testQueue, dir *lockdir.Dir, level Level) flag
 	if !r.hasWaiter() {
 		return flagIsLate
 	}
+	return tests.run(d, dir, func() flagAnswer {
+		switch raised, err := lockflag.IsRaised(dir, lock, level.mode()); {
+		case raised:
+			return flagIsUp
+		case err == nil:
+			return flagIsDown
+		case errors.Is(err, claim.ErrClaimed): // by an earlier test, which still waits
+			return flagIsLate
+		}
+		return flagIsUnknown
+	})
+}
+
+// run runs a test as a chore, and waits lockflag.Timeout at most for its answer. The caller has a turn.
+func (q testQueue) run(d *Domain, dir *lockdir.Dir, test func() flagAnswer) flagAnswer {
+	// A dead node has blocked all slots. If each request waited for one during its turn, the domain would pass on only
+	// a few locks in a second, also between the nodes that are alive.
+	if int(q.late.Load()) >= cap(q.slots) {
+		return flagIsLate
+	}
 	answer := flagIsUnknown
 	done := make(chan struct{})
 	returned := make(chan struct{})
 	defer close(returned)
 	d.mu.Lock()
-	d.beginChore(dir, tests.slots, returned, func(refused error) {
+	d.beginChore(dir, q.slots, returned, func(refused error) {
 		defer close(done)
 		if refused != nil {
 			return
 		}
-		switch raised, err := lockflag.IsRaised(dir, lock, level.mode()); {
-		case raised:
-			answer = flagIsUp
-		case err == nil:
-			answer = flagIsDown
-		case errors.Is(err, claim.ErrClaimed): // by an earlier test, which still waits
-			answer = flagIsLate
+		timer := time.AfterFunc(lockflag.Timeout, func() { q.late.Add(1) })
+		answer = test()
+		if wasLate := !timer.Stop(); wasLate {
+			q.late.Add(-1)
 		}
 	})
 	d.mu.Unlock()
