@@ -151,7 +151,8 @@ func writeMutex(d *libo2dlm.Domain, args []string) error {
 	defer signal.Stop(term)
 	m := d.Mutex(args[0], nil).Locker()
 	m.Lock()
-	m.Unlock() //nolint:staticcheck // the first write only fills the cache
+	//lint:ignore SA2001 the first write only fills the cache
+	m.Unlock()
 	m.Lock()
 	fmt.Println("held")
 	<-term
