@@ -232,20 +232,24 @@ func (l *life) loseAllKeys() {
 func (l *life) splitMirror() {
 	mirror, loner := l.volumes[0], pick(l.world, l.nodes)
 	lowest := slices.MinFunc(l.nodes, func(a, b *node) int { return a.number - b.number })
+	wins := func(n *node) bool { return (n == loner) == (lowest == loner) }
 	l.do(func() {
 		l.note("the mirror splits, and %s is alone", loner.name)
 		v := l.world.volumes[mirror]
 		v.atSplit = maps.Clone(v.blocks)
 		v.loner = loner.number
+		for _, n := range l.nodes {
+			n.boot.expired = !wins(n) // it has lost the disk of the winning half, and must reset
+		}
 	})
 	pick(l.world, l.nodes).boot.stall(l.between(0, 12*time.Second)) // either half can reach the threshold first
 	l.restartServices(deadTime + 10*time.Second)
 	time.Sleep(3 * deadTime)
 	l.do(func() {
 		for _, n := range l.nodes {
-			if wins := (n == loner) == (lowest == loner); wins && n.boot.off {
+			if wins(n) && n.boot.off {
 				l.violation("rule 1: %s has reset, although its half has the lowest number", n.name)
-			} else if wins {
+			} else if wins(n) {
 				n.boot.expired = false // only the other half has declared it dead
 			}
 		}

@@ -121,13 +121,15 @@ func (d *deathWatch) examine(c *cluster.Cluster, node int) {
 		wasDying = false
 	}
 	isUnseen := !s.seen && len(s.generations) > 0
+	connected := false
 	if isNear || isUnseen || wasDying {
 		links, err := d.Links(c)
-		idle, connected := links[node]
+		var idle time.Duration
+		idle, connected = links[node]
 		if isUnseen {
 			// An idle connection shows a pause at once. But it can also be left from a crash, and closes when the next boot
-			// starts a heartbeat. So it counts only for known heartbeats.
-			isPaused := ranBefore && !watch.LinkIsActive(c, idle)
+			// starts a heartbeat. So it counts only for known heartbeats. A short silence can be this node's own pause.
+			isPaused := ranBefore && idle >= c.Timing.DeadTime()/2
 			isNear = isPaused || s.watched >= stillBeats
 		}
 		if connected && isNear {
@@ -139,7 +141,11 @@ func (d *deathWatch) examine(c *cluster.Cluster, node int) {
 		}
 	}
 
-	if len(s.generations) > 0 && isLong && !s.unread && d.haveExpired(c, s.unproven) {
+	if len(s.generations) == 0 || !isLong || s.unread {
+		return
+	}
+	// A saved count can be ahead of the kernel's. While the connection lasts, the kernel has not given the node up.
+	if len(s.unproven) == 0 || !connected && d.haveExpired(c, s.unproven) {
 		d.dead[node] = now
 	}
 }
