@@ -15,6 +15,7 @@ import (
 	"github.com/o2cb-go/o2cb/internal/mounts/fstab"
 	"github.com/o2cb-go/o2cb/internal/mounts/latemount"
 	"github.com/o2cb-go/o2cb/internal/mounts/startlock"
+	"github.com/o2cb-go/o2cb/internal/sys/lsm"
 	"github.com/o2cb-go/o2cb/internal/sys/textfile"
 	"github.com/o2cb-go/o2cb/internal/sys/trust"
 	"github.com/o2cb-go/o2cb/libo2cb"
@@ -237,6 +238,7 @@ func wrapperCodes() []codeRule {
 		is("E_TIMEOUT", "dlmfs.ErrNotAdmitted", context.DeadlineExceeded, "the time limit was reached"),
 		is("E_PERMISSION", "lsm.ErrLabelRefused", unix.EACCES, "permission denied"),
 		is("E_PERMISSION", "", unix.EPERM, "permission denied"),
+		as[*lsm.MissingRule]("E_PERMISSION", "permission denied"),
 		as[*plan.ApplyError]("E_STEP_FAILED", "a step failed, and those before it were undone unless the message says otherwise"),
 		as[*configfs.Error]("E_KERNEL", "the kernel's configfs refused an operation (see errno)"),
 		as[*conf.EditError]("E_EDIT", "an edit of the configuration was refused"),
