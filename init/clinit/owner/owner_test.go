@@ -217,7 +217,10 @@ func TestRelease(t *testing.T) {
 		t.Errorf("another node's group: %v", err)
 	}
 	var ended atomic.Bool
+	resigned := make(chan struct{})
+	defer func() { <-resigned }() // the lease is free before Resign returns
 	time.AfterFunc(200*time.Millisecond, func() {
+		defer close(resigned)
 		ended.Store(true)
 		if err := ending.Resign(ctx); err != nil {
 			t.Error(err)
