@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/o2cb-go/o2cb/libo2cb/cluster"
 	"github.com/o2cb-go/o2cb/libo2cb/volume"
@@ -65,6 +66,11 @@ func describedByC(tb testing.TB, image string) volume.Volume {
 		LocalMount:      strings.Contains(super.get("Feature Incompat"), " local"),
 		GlobalHeartbeat: strings.Contains(super.get("Cluster flags"), "Globalheartbeat"),
 	}
+	lastCheck, err := time.ParseInLocation(time.ANSIC, super.get("Last Check"), time.Local)
+	if err != nil {
+		tb.Fatal(err)
+	}
+	v.LastCheck = lastCheck.Unix()
 	if !v.LocalMount {
 		v.Stack = strings.TrimPrefix(super.get("Cluster stack"), "classic ")
 	}
