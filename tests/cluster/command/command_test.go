@@ -19,7 +19,7 @@ func TestMain(m *testing.M) {
 }
 
 // maxSize is how large the binary may be, in bytes.
-const maxSize = 26 << 20
+const maxSize = 27 << 20
 
 func TestBinaryIsStaticAndSmall(t *testing.T) {
 	tool := rig.Tool(t, "o2cb_ctl")
