@@ -27,7 +27,7 @@ var ErrCountAhead = errors.New("the last count is far ahead")
 //
 // The copy survives a reboot if the program can write to /var/lib/o2cb/once, as root and the members of
 // O2CB_LOCK_GROUP can. Each new n then costs a synchronous write to that disk. The copy stays until
-// [Domain.Remove] is called on its node. With SingleNode there is none.
+// [Domain.Remove] is called on its node. SingleNode keeps no copy.
 //
 // After one call with a clock that is ahead, the job would be skipped until that time has come.
 // Once returns ErrCountAhead instead, and the error says how to recover:
