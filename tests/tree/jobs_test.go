@@ -17,12 +17,14 @@ import (
 // childPackage registers some of its jobs through its own function register.
 const childPackage = "o2cb_ctl/internal/child"
 
-// TestJobsAreOnTheMap: "Processes" in docs/architecture.md has each child job with its package, and no other.
-func TestJobsAreOnTheMap(t *testing.T) {
-	_, section, _ := strings.Cut(textOf(t, "docs/architecture.md"), "\n## Processes\n")
-	section, _, _ = strings.Cut(section, "\n## ")
+// jobList is the file whose package comment lists the child jobs.
+const jobList = "internal/sys/reexec/doc.go"
+
+// TestJobsAreListed: the comment of package reexec has each child job with its package, and no other.
+func TestJobsAreListed(t *testing.T) {
 	listed := map[string]string{}
-	for _, m := range regexp.MustCompile("(?m)^\\| `([^`]+)` \\| `([^`]+)` \\|").FindAllStringSubmatch(section, -1) {
+	item := regexp.MustCompile(`(?m)^//   - ([\w -]+) \(([\w/]+)\)`)
+	for _, m := range item.FindAllStringSubmatch(textOf(t, jobList), -1) {
 		listed[m[1]] = m[2]
 	}
 	jobs := childJobs(t)
@@ -31,12 +33,12 @@ func TestJobsAreOnTheMap(t *testing.T) {
 	}
 	for name, folder := range jobs {
 		if listed[name] != folder {
-			t.Errorf("\"Processes\" in docs/architecture.md lacks the row | `%s` | `%s` |", name, folder)
+			t.Errorf("%s lacks an item that begins with \"%s (%s)\"", jobList, name, folder)
 		}
 	}
 	for name := range listed {
 		if jobs[name] == "" {
-			t.Errorf("docs/architecture.md lists the job %s, which does not exist", name)
+			t.Errorf("%s lists the job %s, which does not exist", jobList, name)
 		}
 	}
 }
