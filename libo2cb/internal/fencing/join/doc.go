@@ -24,5 +24,5 @@
 //   - A lock domain is a set of locks that its member nodes manage together. Each mounted volume has one.
 //   - A survivor is a node that has kept running while this one crashed and booted.
 //
-// "Flow: a mount" in docs/architecture.md lists all waits in their order.
+// The comment of package heartbeat lists all waits. "Flow: a mount" in docs/architecture.md shows their order.
 package join
