@@ -18,18 +18,13 @@ const (
 	heartbeatPoll = 250 * time.Millisecond
 )
 
-// Lost returns a channel that is closed when the last heartbeat region of this node has
-// stopped, or when the Domain is closed. In local mode the C ocfs2_hb_ctl of ocfs2-tools stops
-// the region at the last unmount, even if locks are held. The ocfs2_hb_ctl of this project does not.
+// Lost returns a channel that is closed when this node's last heartbeat has stopped, or when the Domain is
+// closed. The program must then stop using its locks, because other nodes take them over within two
+// seconds. Lease and Semaphore check the heartbeat after each grant, and fail with ErrOffline. Lock and
+// Mutex do not.
 //
-// Within two seconds the other nodes take over this node's locks, so the program must stop using
-// them. This node in turn grants locks that other nodes hold. Lease and Semaphore check the
-// heartbeat after each grant, and fail with ErrOffline. Lock and Mutex do not: a check costs
-// more than an uncontended lock.
-//
-// With a global heartbeat the kernel keeps a region while locks need it. With SingleNode, with
-// another stack than o2cb, and in a container without configfs, only Close closes the channel.
-// A node that loses its connection to the cluster is reset without notice.
+// With SingleNode, with another stack than o2cb, and without configfs, only Close closes the channel. A
+// node that loses its connection to the cluster is reset without notice.
 func (d *Domain) Lost() <-chan struct{} {
 	d.lostMu.Lock()
 	defer d.lostMu.Unlock()

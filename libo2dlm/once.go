@@ -13,30 +13,22 @@ import (
 	"github.com/o2cb-go/o2cb/libo2dlm/internal/valueblock"
 )
 
-// ErrCountAhead is returned by Once when the last count is so far ahead that a clock must be wrong.
+// ErrCountAhead is returned by Once when the last count is so far ahead that a clock must be wrong. The
+// error says how to recover. The limit is an hour in the future if n is a Unix time of the last year, in
+// any unit from seconds to nanoseconds. For another n of at least a million, it is a thousandth of n.
 var ErrCountAhead = errors.New("the last count is far ahead")
 
-// Once reports true to one caller in the cluster for each n. It reports false to all others, and
-// for an n that is not above the last one. Use it for a job that all nodes start at the same time
-// and only one is to run: n is the time at which the job is due, and name is the job's name. All nodes must
-// compute the same n, such as uint64(time.Now().Truncate(time.Hour).Unix()) for an hourly job.
+// Once reports true to one caller in the cluster for each n. It reports false to all others, and for an n
+// that is not above the last one. Use it for a job that all nodes start and only one is to run. All nodes
+// must compute the same n, such as uint64(time.Now().Truncate(time.Hour).Unix()) for an hourly job.
 //
-// The last n is the value of the lock called name, which must have no other use. That value can be
-// lost (see Hold.SetValue), so each node that calls Once keeps a copy. After a loss, only a node
-// that has not seen the last n can report true for it again, so call Once on all nodes each time.
+// The last n is the value of the lock called name, which must have no other use. That value can be lost,
+// so each node keeps a copy until [Domain.Remove]. After a loss, only a node that has not seen the last n
+// can report true for it again. So call Once on all nodes each time. The copy survives a reboot if the
+// program can write to /var/lib/o2cb/once, where each new n costs a sync. SingleNode keeps no copy.
 //
-// The copy survives a reboot if the program can write to /var/lib/o2cb/once, as root and the members of
-// O2CB_LOCK_GROUP can. Each new n then costs a synchronous write to that disk. The copy stays until
-// [Domain.Remove] is called on its node. SingleNode keeps no copy.
-//
-// After one call with a clock that is ahead, the job would be skipped until that time has come.
-// Once returns ErrCountAhead instead, and the error says how to recover:
-//
-//   - if n is a Unix time of the last year, in seconds, milliseconds, microseconds or nanoseconds,
-//     and the last count is more than an hour in the future;
-//   - if n is at least a million, and the last count is ahead by more than a thousandth.
-//
-// Once also fails like Lock, and with ErrForeignValue for a lock with another kind of value.
+// Once fails like Lock, with ErrCountAhead, and with ErrForeignValue for a lock with another kind of
+// value.
 func (d *Domain) Once(ctx context.Context, name string, n uint64) (first bool, err error) {
 	name = dlmfs.LockName(name)
 	h, err := d.Lock(ctx, name, Exclusive)

@@ -21,14 +21,12 @@ import (
 // flock against the other processes of this node. It also has the whole request for a plain directory
 // (requestPlain). The requests on dlmfs are in request.go and blocking.go.
 
-// Gate returns the name of the lock that serializes exclusive requests for a resource. A requester
-// holds the gate exclusively at least until its request is granted. Without it, two nodes that request
-// different levels of one resource at the same moment can deadlock in the kernel (measured on
-// Linux 6.1). A program that shares locks with this package by other means must use the gate too.
-// With JoinOptions.ExclusiveOnly the gate is not needed.
+// Gate returns the name of the lock that serializes exclusive requests for a resource, which avoids a
+// deadlock in the kernel. A program that shares locks with this package by other means must hold the gate
+// exclusively until its exclusive request is granted, unless the lock is ExclusiveOnly.
 //
-// For a name of up to 25 bytes, the gate is ".gate." and the name. For a longer name, it is
-// ".gate#" and the first 25 hexadecimal digits of the name's SHA-256. A gate has no gate.
+// For a name of up to 25 bytes, the gate is ".gate." and the name. For a longer name, it is ".gate#" and
+// the first 25 hexadecimal digits of the name's SHA-256. A gate has no gate.
 func Gate(resource string) string {
 	return dlmfs.Gate(dlmfs.LockName(resource))
 }

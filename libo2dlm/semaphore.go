@@ -13,9 +13,8 @@ import (
 	"github.com/o2cb-go/o2cb/internal/dlmfs"
 )
 
-// Semaphore admits a limited number of holders in the cluster: three backups at a time, for
-// example. Each permit is a Lease that passes on when its process ends. So no process waits in the
-// kernel, and a waiter that is cancelled or killed is gone at once.
+// Semaphore admits a limited number of holders in the cluster. Each permit is a [Lease] that passes on
+// when its process ends.
 type Semaphore struct {
 	domain  *Domain
 	name    string
@@ -63,11 +62,10 @@ func (d *Domain) Semaphore(name string, n int) *Semaphore {
 }
 
 // Acquire waits for a permit. Waiters poll up to ten times a second and have no strict order, but a
-// process that acquires again and again does not starve them: it has to queue as they do.
-// A waiter that is stopped, or killed together with its agent, delays each call by two seconds, or by
-// half of the time until the deadline of ctx.
+// process that acquires again and again does not starve them. A waiter that is stopped, or killed together
+// with its agent, delays each call by two seconds, or by half of the time until the deadline of ctx.
 //
-// When ctx ends, Acquire returns its error at once. Otherwise it fails like Lease.Try.
+// When ctx ends, Acquire returns its error at once. Otherwise it fails like [Lease.Try].
 func (s *Semaphore) Acquire(ctx context.Context) (*Permit, error) {
 	p, err := s.acquire(ctx)
 	return p, s.failed(err)

@@ -57,6 +57,22 @@ func buildAsPageSays(t *testing.T, source string) string {
 	return filepath.Join(cmd.Dir, "shop", "shop")
 }
 
+// isTest reports whether a block of Go is a test, and not a program.
+func isTest(source string) bool { return strings.Contains(source, "\nfunc Test") }
+
+// testAsPageSays saves a test of the page in the directory of a built program, and runs it.
+func testAsPageSays(t *testing.T, dir, source string) {
+	t.Helper()
+	if err := os.WriteFile(filepath.Join(dir, "main_test.go"), []byte(source), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	cmd := exec.CommandContext(t.Context(), "go", "test", "-v")
+	cmd.Dir = dir
+	if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), "--- PASS: Test") {
+		t.Errorf("go test: %v: %s", err, out)
+	}
+}
+
 // submitJob types the commands that fill the page's queue, and returns the folder that stands for the volume.
 func submitJob(t *testing.T) string {
 	t.Helper()
@@ -72,9 +88,13 @@ func submitJob(t *testing.T) string {
 	return volume
 }
 
-// The programs of the page print what it says, and end when they are told to.
+// The programs of the page print what it says, and end when they are told to. Its tests pass.
 func TestPagePrograms(t *testing.T) {
-	for i, b := range blocks(t, "go") {
+	all := blocks(t, "go")
+	for i, b := range all {
+		if isTest(b[0]) {
+			continue // it runs with the program before it
+		}
 		t.Run(fmt.Sprint(i), func(t *testing.T) {
 			mount := t.TempDir()
 			plain := fmt.Sprintf("&libo2dlm.JoinOptions{SingleNode: true, Mount: %q}", mount)
@@ -84,8 +104,14 @@ func TestPagePrograms(t *testing.T) {
 			}
 			if strings.Contains(source, "/srv/data/jobs") {
 				source = strings.ReplaceAll(source, "/srv/data", submitJob(t))
+			} else {
+				source = strings.ReplaceAll(source, "/srv/data", t.TempDir())
 			}
-			cmd := exec.CommandContext(t.Context(), buildAsPageSays(t, source))
+			program := buildAsPageSays(t, source)
+			if i+1 < len(all) && isTest(all[i+1][0]) {
+				testAsPageSays(t, filepath.Dir(program), all[i+1][0])
+			}
+			cmd := exec.CommandContext(t.Context(), program)
 			var said lockedBuffer
 			cmd.Stdout, cmd.Stderr = &said, &said
 			if err := cmd.Start(); err != nil {
