@@ -20,6 +20,8 @@ import (
 var baseEnv = []string{
 	"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
 	"HOME=/root", "USER=root", "LOGNAME=root", "SHELL=/bin/sh", "LC_CTYPE=C.UTF-8", "TERM=dumb",
+	// On a busy host, a guest's systemd can need more than the usual 25 seconds to answer systemctl.
+	"SYSTEMD_BUS_TIMEOUT=5min",
 }
 
 // command is one running command of the lab.
