@@ -4,9 +4,7 @@ package main
 
 import (
 	"bytes"
-	"context"
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -361,30 +359,35 @@ func TestParsesRefuses(t *testing.T) {
 	}
 }
 
-// TestHelpGroups shows that the list of verbs is in groups, each verb in one.
+// TestHelpGroups: the help is short, and lists each verb unless it is for scripts. Such a verb still has its own help.
 func TestHelpGroups(t *testing.T) {
-	var out bytes.Buffer
-	if status := run(context.Background(), []string{"o2cb_ctl", "help"}, cli.Streams{In: nil, Out: &out, Err: &out}); status != 0 {
-		t.Fatalf("help: %d", status)
-	}
-	at := -1
-	for _, title := range []string{"Configuration:", "Cluster:", "Heartbeat:", "Locks:"} {
-		next := strings.Index(out.String(), "\n"+title+"\n")
-		if next <= at {
-			t.Errorf("%q is missing or out of place in\n%s", title, out.String())
+	help := func(args ...string) string {
+		t.Helper()
+		var out bytes.Buffer
+		if status := run(t.Context(), append([]string{"o2cb_ctl"}, args...), cli.Streams{Out: &out, Err: &out}); status != 0 {
+			t.Fatalf("%s: status %d", args, status)
 		}
-		at = next
+		return out.String()
 	}
-	root := newRoot(&front.Env{})
-	ungrouped := map[string]bool{}
-	for _, cmd := range root.Commands() {
-		if cmd.GroupID == "" && !cmd.Hidden {
-			ungrouped[cmd.Name()] = true
+	text := help("--help")
+	if lines := strings.Count(text, "\n"); lines > 80 {
+		t.Errorf("the help has %d lines:\n%s", lines, text)
+	}
+	forScripts := []string{"announce", "completion", "converge", "hanfs", "lock-bench", "service"}
+	for _, verb := range newRoot(&front.Env{}).Commands() {
+		name := verb.Name()
+		want := !verb.Hidden && !slices.Contains(forScripts, name)
+		if listed := strings.Contains(text, "\n  "+name+" "); listed != want {
+			t.Errorf("%s is listed: %v, want %v", name, listed, want)
 		}
 	}
-	delete(ungrouped, "completion")
-	if len(ungrouped) > 0 {
-		t.Errorf("in no group: %q", slices.Sorted(maps.Keys(ungrouped)))
+	for _, name := range forScripts {
+		if own := help(name, "--help"); !strings.Contains(own, "Usage:\n  o2cb_ctl "+name) {
+			t.Errorf("the help of %s is\n%s", name, own)
+		}
+	}
+	if short := help("-h"); !strings.Contains(text, "-h explains -C") || !strings.Contains(short, "\n  -C ") {
+		t.Errorf("the help does not say what -h prints:\n%s", short)
 	}
 }
 

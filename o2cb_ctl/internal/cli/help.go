@@ -79,11 +79,9 @@ func verbUsage(cmd *cobra.Command) string {
 	for _, group := range cmd.Groups() {
 		fmt.Fprintf(&b, "\n%s\n%s", group.Title, columns(listed[group.ID], width))
 	}
-	switch rest := columns(listed[""], width); {
-	case rest != "" && len(cmd.Groups()) > 0:
-		b.WriteString("\nOther commands:\n" + rest)
-	case rest != "":
-		b.WriteString("\nCommands:\n" + rest)
+	// A command with groups lists only the subcommands that are in one.
+	if len(cmd.Groups()) == 0 && len(listed[""]) > 0 {
+		b.WriteString("\nCommands:\n" + columns(listed[""], width))
 	}
 	if cmd.HasAvailableLocalFlags() {
 		b.WriteString("\nFlags:\n" + Options(cmd.LocalFlags()))
@@ -123,7 +121,7 @@ func Options(flags *pflag.FlagSet) string {
 		if f.DefValue != "" && f.NoOptDefVal == "" && !zeroDefaults[f.DefValue] {
 			usage += "; default: " + f.DefValue
 		}
-		if f.Name == "help" {
+		if f.Name == "help" && f.Annotations[cobra.FlagSetByCobraAnnotation] != nil {
 			usage = "print this help"
 		}
 		rows = append(rows, [2]string{name, usage})

@@ -28,7 +28,7 @@ func Verbs(env *front.Env) []*cobra.Command { return []*cobra.Command{newConsole
 func newConsole(env *front.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:   "console",
-		Short: "Show nodes, volumes, groups and locks on one screen, and act on them",
+		Short: "Watch and control the cluster on one screen",
 		Long: `console fills the terminal with the state of the cluster, and renews it each second.
 Arrow keys select a node or a group. A key runs a command for it: the console shows the
 command first and asks. ? lists all keys with their commands.

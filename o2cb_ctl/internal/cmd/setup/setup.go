@@ -91,7 +91,7 @@ func newInit(env *front.Env) *cobra.Command {
 	var fencing bool
 	cmd := &cobra.Command{
 		Use:   "init [CLUSTER NODE[=ADDRESS]…]",
-		Short: "Make a cluster of several machines and mount a shared disk on all of them",
+		Short: "Make a cluster of several machines, with a shared volume",
 		Long: `init needs machines with this package and ocfs2-tools, and a disk that all of them can
 write to. It reaches them over ssh, and calls sudo where the login is not root's. It
 looks at all of them first. If something is in the way, it says what to do about it and
