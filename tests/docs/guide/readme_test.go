@@ -132,7 +132,7 @@ func TestReadme(t *testing.T) {
 		const atTerminal = `cd /root && printf %s "$1" | script --quiet --return --echo never --command "$2" /dev/null`
 		r := n.Run("sh", "-c", atTerminal, "sh", answers, strings.ReplaceAll(e.command, "192.0.2.1", n.Addr()))
 		e.compare(t, r.Stdout+r.Stderr)
-		if mustFail := strings.HasSuffix(e.command, "check wrong.conf"); mustFail != (r.Status != 0) {
+		if r.Status != 0 {
 			t.Errorf("%s: status %d", e.command, r.Status)
 		}
 	}
