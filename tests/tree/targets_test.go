@@ -88,21 +88,55 @@ func TestParts(t *testing.T) {
 	}
 }
 
-// TestCasesRunInCI: the cases that tests/README.md promises exist, and do not leave themselves to make soak.
+// TestCasesRunInCI: the cases that tests/cases.txt promises exist, and do not leave themselves to make soak.
 func TestCasesRunInCI(t *testing.T) {
 	source := make(map[string]string) // by package
 	for _, file := range goFiles(t) {
-		if dir, found := strings.CutPrefix(path.Dir(file), "tests/"); found {
+		folder := path.Dir(file)
+		if dir, found := strings.CutPrefix(folder, "tests/"); found {
 			source[find.ShortName(dir)] += textOf(t, file)
+		} else if folder == "o2cb_ctl" {
+			source[folder] += textOf(t, file)
 		}
 	}
-	for _, m := range regexp.MustCompile("`(\\w+)\\.(Test\\w+)`").FindAllStringSubmatch(textOf(t, "tests/README.md"), -1) {
-		_, body, exists := strings.Cut(source[m[1]], "\nfunc "+m[2]+"(")
+	for _, name := range promisedCases(t) {
+		pkg, test, _ := strings.Cut(name, ".")
+		_, body, exists := strings.Cut(source[pkg], "\nfunc "+test+"(")
 		body, _, _ = strings.Cut(body, "\nfunc ")
 		if !exists || strings.Contains(body, "\n\trig.Soak(") {
-			t.Errorf("tests/README.md names %s, which does not run in CI", m[0])
+			t.Errorf("tests/cases.txt names %s, which does not run in CI", name)
 		}
 	}
+}
+
+// promisedCases returns the tests in tests/cases.txt. It reports each subject that has none.
+func promisedCases(t *testing.T) []string {
+	t.Helper()
+	var names []string
+	pending := "" // a subject that still needs its first test
+	finishSubject := func() {
+		if pending != "" {
+			t.Errorf("tests/cases.txt: %q has no test; name one in an indented line below it", pending)
+		}
+	}
+	for line := range strings.Lines(textOf(t, "tests/cases.txt")) {
+		text, _, _ := strings.Cut(line, "#")
+		text = strings.TrimSpace(text)
+		switch {
+		case text == "":
+		case line[0] == '\t' || line[0] == ' ':
+			names = append(names, text)
+			pending = ""
+		default:
+			finishSubject()
+			pending = text
+		}
+	}
+	finishSubject()
+	if len(names) < 50 {
+		t.Errorf("tests/cases.txt has only %d tests", len(names))
+	}
+	return names
 }
 
 // wordsOf splits a command of the Makefile.
