@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/o2cb-go/o2cb/tests/docs/guide"
+	"github.com/o2cb-go/o2cb/tests/harness/lab"
 	"github.com/o2cb-go/o2cb/tests/harness/repo"
 	"github.com/o2cb-go/o2cb/tests/harness/rig"
 )
@@ -51,4 +52,36 @@ func TestPlannedChanges(t *testing.T) {
 	rename := section("Rename the cluster", 3)
 	rename[0] = strings.Replace(rename[0], "local", "global", 1) // as its step says
 	change(rename, "shop")
+}
+
+// TestNewNameAndNumber types that section of docs/operate.md while the other node keeps its reserved volume mounted.
+func TestNewNameAndNumber(t *testing.T) {
+	rig.Soak(t)
+	t.Parallel()
+	lines, err := guide.Section("docs/operate.md", "Change the name or number of a node")
+	if err != nil || len(lines) != 4 {
+		t.Fatalf("got %q and %v, want 4 commands", lines, err)
+	}
+	edit := strings.ReplaceAll(strings.Join(lines[:2], "\n"), "gamma", "node1")
+	apply, check := lines[2], lines[3]
+
+	s := newSite(t, lab.Disk("data", "64M"))
+	s.usualTimeouts = true
+	s.serveISCSI(1)
+	s.protectISCSI()
+
+	s.step("the change")
+	s.run(s.b, "echo before >/srv/book; "+stopNode)
+	s.each(s.both, edit)
+	s.run(s.a, apply)
+	s.run(s.b, "echo delta >/proc/sys/kernel/hostname; o2cb_ctl online "+rig.Name+"; "+mountPlain+"; echo after >>/srv/book")
+
+	s.step("the result")
+	s.expect(s.a, 0, "cat /srv/book", "before\nafter\n")
+	s.awaitKeys(s.a, plainDisk, "reserved [0 5]")
+	for _, n := range s.both {
+		s.run(n, "grep -x 5 /sys/kernel/config/cluster/"+rig.Name+"/node/delta/num")
+		s.awaitReport(n, plainDisk, "protected keys=node0,delta missing= losses=0 problem=.")
+		s.expect(n, 0, check, "protected", "delta")
+	}
 }
