@@ -49,7 +49,7 @@ func (w *PeerWatch) updateAnnouncement(p *peer) bool {
 		p.withdrawAnnouncement()
 		return false
 	}
-	if p.Expired(w.Cluster) || p.remembered || w.isDead(p) {
+	if w.hasExpired(p) || w.isDead(p) {
 		// The wait is over, or nearly so.
 		return false
 	}
