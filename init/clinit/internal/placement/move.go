@@ -230,7 +230,7 @@ func (p *Placement) whyNoStop(name, to string) string {
 	// A different table may not let the node run the group. Its daemon says what the table allows, but a few
 	// polls late.
 	report := p.view.Reports[to]
-	saysWhatItAllows := report != nil && report.Allowed != nil
+	saysWhatItAllows := report != nil && report.ListsAllowed()
 	if p.hasOtherTable(to) && !saysWhatItAllows {
 		return cannotMove(name, to, member.Obstacle{Found: to + " has a different table", Fix: tableFix})
 	}

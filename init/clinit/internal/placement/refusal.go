@@ -16,26 +16,35 @@ import (
 // command would have taken a working service down. So each node publishes in advance which groups it would refuse to
 // start, and those commands look at the refusals first.
 //
-// A refusal has the type member.Obstacle, whose zero value means that there is none. But unlike an obstacle (see
-// obstacle.go), a refusal is not shown by clstat, and affects no failover.
+// A node finds its own refusals with three functions, and reportRefusals publishes them:
+//   - nodeRefusal: it would start no group at all.
+//   - takeoverRefusal: it would not take one group from another node. That includes startRefusal.
+//   - startRefusal: it would not start one group, even as its owner. A restart asks only this.
+//
+// Before it stops a group, a node asks about the destination:
+//   - refusalOn, for a move. It calls singleRefusalOn for each group that would move along.
+//   - failbackRefusal, for a failback to this node. That includes refusalOn.
+
+// noRefusal is the result of these functions if nothing speaks against the start.
+var noRefusal member.Refusal
 
 // nodeRefusal returns why this node would start no group at all.
-func (p *Placement) nodeRefusal() member.Obstacle {
+func (p *Placement) nodeRefusal() member.Refusal {
 	on := "on " + p.Node + ", "
 	switch {
 	case p.shuttingDown:
-		return member.Obstacle{Found: "clinit is stopping on " + p.Node, Fix: on + "type clform"}
+		return member.Refusal{Found: "clinit is stopping on " + p.Node, Fix: on + "type clform"}
 	case p.view.Hazard != "": // the start of a group could crash this node
-		return member.Obstacle{Found: on + p.view.Hazard, Fix: "reboot " + p.Node}
+		return member.Refusal{Found: on + p.view.Hazard, Fix: "reboot " + p.Node}
 	}
-	return member.Obstacle{}
+	return noRefusal
 }
 
-// groupRefusal returns why this node would not take a group that is moved to it.
-func (p *Placement) groupRefusal(name string) member.Obstacle {
+// takeoverRefusal returns why this node would not take a group that is moved to it.
+func (p *Placement) takeoverRefusal(name string) member.Refusal {
 	g := p.groups[name]
 	if g == nil {
-		return member.Obstacle{}
+		return noRefusal
 	}
 	here := p.engineGroup(name)
 	owned := p.view.Groups[name].Owned
@@ -44,26 +53,26 @@ func (p *Placement) groupRefusal(name string) member.Obstacle {
 	askWhy := on + "type clstat --why " + name
 	switch {
 	case unable != "":
-		return member.Obstacle{Found: on + unable, Fix: askWhy}
+		return member.Refusal{Found: on + unable, Fix: askWhy}
 	case g.Memory.Barred || g.inBackoff:
 		return p.failureObstacle(name)
 	case !owned && here.Stuck:
-		return member.Obstacle{Found: "group " + name + " has left processes on " + p.Node + " that cannot be stopped", Fix: askWhy}
+		return member.Refusal{Found: "group " + name + " has left processes on " + p.Node + " that cannot be stopped", Fix: askWhy}
 	case !owned && here.Stray != "":
-		return member.Obstacle{Found: here.Stray + " is active on " + p.Node + " without its group", Fix: on + "stop or remove it"}
+		return member.Refusal{Found: here.Stray + " is active on " + p.Node + " without its group", Fix: on + "stop or remove it"}
 	}
-	return p.restartRefusal(name)
+	return p.startRefusal(name)
 }
 
-// restartRefusal returns why this node would not start a group, even if it held the lease.
-func (p *Placement) restartRefusal(name string) member.Obstacle {
+// startRefusal returns why this node would not start a group, even if it held the lease.
+func (p *Placement) startRefusal(name string) member.Refusal {
 	on := "on " + p.Node + ", "
 	if p.view.Hazard != "" {
-		return member.Obstacle{Found: on + p.view.Hazard, Fix: "reboot " + p.Node}
+		return member.Refusal{Found: on + p.view.Hazard, Fix: "reboot " + p.Node}
 	}
 	// The libvirt hook is what keeps a guest from running twice.
 	if p.IsGuest(name) && !p.Engine.ProtectsGuests() {
-		return member.Obstacle{Found: on + "the libvirt hook is not enabled", Fix: on + "type o2cb_ctl libvirt enable"}
+		return member.Refusal{Found: on + "the libvirt hook is not enabled", Fix: on + "type o2cb_ctl libvirt enable"}
 	}
 	// Below a mount that covers its volume, the group would write to the wrong disk.
 	for _, f := range p.machine.VolumeFaults[name] {
@@ -77,10 +86,10 @@ func (p *Placement) restartRefusal(name string) member.Obstacle {
 		isLocal := p.groups[other] == nil
 		matters := isLocal || p.view.Groups[name].Owned
 		if matters && p.mayOccupy(other) {
-			return member.Obstacle{Found: p.Node + " runs the conflicting group " + other, Fix: on + "type clinit stop " + other}
+			return member.Refusal{Found: p.Node + " runs the conflicting group " + other, Fix: on + "type clinit stop " + other}
 		}
 	}
-	return member.Obstacle{}
+	return noRefusal
 }
 
 // backoffLeft returns for how long this node would still delay the start of a group that has failed here.
@@ -111,14 +120,14 @@ func (p *Placement) reportRefusals(report *member.Report) {
 	if slices.ContainsFunc(p.view.Present, p.hasOtherTable) {
 		p.reportTable(report)
 	}
-	report.Refusals = make(map[string]member.Obstacle)
-	if o := p.nodeRefusal(); o.Found != "" {
-		report.Refusals[""] = o // it concerns all groups
+	report.Refusals = make(map[string]member.Refusal)
+	if refusal := p.nodeRefusal(); refusal.Found != "" {
+		report.Refusals[member.AllGroups] = refusal
 		return
 	}
 	for name := range p.groups {
-		if o := p.groupRefusal(name); o.Found != "" {
-			report.Refusals[name] = o
+		if refusal := p.takeoverRefusal(name); refusal.Found != "" {
+			report.Refusals[name] = refusal
 		}
 	}
 }
@@ -126,7 +135,7 @@ func (p *Placement) reportRefusals(report *member.Report) {
 // reportTable adds to this node's report what a node with a different table cannot know: the groups that this node may
 // run, and the working groups that would move together with those that it owns.
 func (p *Placement) reportTable(report *member.Report) {
-	report.Allowed = []string{} // nil would mean that the tables are equal
+	report.Allowed = []string{} // not nil, even if it stays empty: see Report.ListsAllowed
 	for _, name := range p.names() {
 		if p.tableAllows(name) {
 			report.Allowed = append(report.Allowed, name)
@@ -147,57 +156,57 @@ func (p *Placement) reportTable(report *member.Report) {
 
 // refusalOn returns why a node would not start a working group, or a working one that moves with it. A group that does
 // not work has nothing to lose, and so is not protected.
-func (p *Placement) refusalOn(node, name string) member.Obstacle {
+func (p *Placement) refusalOn(node, name string) member.Refusal {
 	for _, other := range p.colocationSet(name) {
 		if !p.works(other) {
 			continue
 		}
-		if o := p.singleRefusalOn(node, other); o.Found != "" {
-			return o
+		if refusal := p.singleRefusalOn(node, other); refusal.Found != "" {
+			return refusal
 		}
 	}
-	return member.Obstacle{}
+	return noRefusal
 }
 
 // singleRefusalOn returns why a node would not start one group.
-func (p *Placement) singleRefusalOn(node, name string) member.Obstacle {
+func (p *Placement) singleRefusalOn(node, name string) member.Refusal {
 	if !p.table.Policy(name).Allows(node) {
-		return member.Obstacle{
+		return member.Refusal{
 			Found: "the setting \"only\" of group " + name + " does not name " + node,
 			Fix:   "add it in " + p.Table + ", and type clbuild",
 		}
 	}
 	if node == p.Node {
-		return cmp.Or(p.nodeRefusal(), p.groupRefusal(name))
+		return cmp.Or(p.nodeRefusal(), p.takeoverRefusal(name))
 	}
 	report := p.view.Reports[node]
 	if report == nil {
-		return member.Obstacle{}
+		return noRefusal
 	}
-	if report.Allowed != nil && !slices.Contains(report.Allowed, name) {
+	if report.ListsAllowed() && !slices.Contains(report.Allowed, name) {
 		return tableObstacle(node, name)
 	}
-	return cmp.Or(report.Refusals[""], report.Refusals[name])
+	return cmp.Or(report.Refusals[member.AllGroups], report.Refusals[name])
 }
 
 // failbackRefusal returns why this node could not start all that a pending failback of a group would stop. In a
 // failback, a preferred node that has rejoined asks the owner for the group.
-func (p *Placement) failbackRefusal(name string) member.Obstacle {
+func (p *Placement) failbackRefusal(name string) member.Refusal {
 	g, view := p.groups[name], p.view.Groups[name]
 	pending := p.table.Policy(name).Failback && !view.Owned && g != nil && !g.Memory.FailbackDone
 	if !pending {
-		return member.Obstacle{}
+		return noRefusal
 	}
-	if refusal := p.checkLocalData(name, p.Node); refusal != nil {
-		return member.Obstacle{Found: refusal.Reasons[0], Fix: "on " + view.Holder + ", type clstat"}
+	if localData := p.checkLocalData(name, p.Node); localData != nil {
+		return member.Refusal{Found: localData.Reasons[0], Fix: "on " + view.Holder + ", type clstat"}
 	}
 	if !p.works(name) {
-		return member.Obstacle{}
+		return noRefusal // the group has nothing to lose
 	}
 	if report := p.view.Reports[view.Holder]; report != nil {
 		// Without the owner's mounts, this node could take the group to another volume than the one with its data.
 		if report.Unchecked || p.obstacleOn(view.Holder, name).Code == problemcode.StandbyCheckFailed {
-			return member.Obstacle{Found: view.Holder + " has not reported its volumes", Fix: "on " + view.Holder + ", type clinit check"}
+			return member.Refusal{Found: view.Holder + " has not reported its volumes", Fix: "on " + view.Holder + ", type clinit check"}
 		}
 		// By the owner's table, groups may move along that this node's table lacks.
 		for _, other := range report.Colocated[name] {
@@ -207,7 +216,7 @@ func (p *Placement) failbackRefusal(name string) member.Obstacle {
 		}
 	}
 	if conflict := p.conflictOn(p.Node, name); conflict != "" {
-		return member.Obstacle{Found: p.Node + " has the conflicting group " + conflict, Fix: "move or stop that one first"}
+		return member.Refusal{Found: p.Node + " has the conflicting group " + conflict, Fix: "move or stop that one first"}
 	}
 	return p.refusalOn(p.Node, name)
 }
