@@ -46,6 +46,9 @@ func newActions(observe func(Action)) actions {
 	return actions{list: []Action{}, observe: observe}
 }
 
+// addNew records an action that was not done already.
+func (a *actions) addNew(verb Verb, object string) { a.add(verb, object, false) }
+
 func (a *actions) add(verb Verb, object string, already bool) {
 	action := Action{Verb: verb, Object: object, Already: already}
 	a.list = append(a.list, action)

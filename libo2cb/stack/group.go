@@ -43,7 +43,7 @@ func (l *loading) applyLockGroup() error {
 		if errors.Is(err, unix.EPERM) {
 			reason += "; type: o2cb_ctl load"
 		}
-		l.done.add(Skip, fmt.Sprintf("%s=%s: %s", settings.LockGroup, set.LockGroup, reason), false)
+		l.done.addNew(Skip, fmt.Sprintf("%s=%s: %s", settings.LockGroup, set.LockGroup, reason))
 	}
 	return nil
 }
@@ -54,48 +54,78 @@ func (l *loading) setLockGroup(mount, group string) error {
 	if err := unix.Stat(mount, &st); err != nil {
 		return &fs.PathError{Op: "stat", Path: mount, Err: err}
 	}
-	// shared is the present state of the mount, and private is the desired
-	// state.
-	shared := st.Mode&0o7777 == sharedMountMode // any other mode is the administrator's own
+	mountShared := st.Mode&0o7777 == sharedMountMode // any other mode is the administrator's own
 	gid, lookupErr := dlmfs.GroupID(l.path("etc/group"), group)
-	private := group == "" || lookupErr != nil
-	var recordsErr error
-	if !l.preview {
-		recordsErr = l.setRecordAccess(gid, private)
+	if group == "" || lookupErr != nil {
+		return errors.Join(lookupErr, l.makeLocksPrivate(mount, mountShared))
 	}
-	// All domains are private already.
-	if private && !shared && !l.claimsShared() {
-		return errors.Join(lookupErr, recordsErr)
+	already := mountShared && int(st.Gid) == gid
+	if l.preview {
+		l.done.add(SetLockGroup, group, already)
+		return nil
 	}
-	var err error
-	switch {
-	case l.preview: // change nothing
-	case private && !shared: // the claim files outlast an unmount of dlmfs
-		err = setDirAccess(l.path(dlmfs.ClaimDir), 0, 0o755, 0o600)
-	case private:
-		err = errors.Join(setAccess(mount, 0, dlmfsMode), l.setDomainAccess(mount, 0, 0o755, 0o600))
-	default:
-		if err = l.setDomainAccess(mount, gid, dlmfs.SharedDirMode, dlmfs.SharedFileMode); err == nil {
-			err = setAccess(mount, gid, sharedMountMode)
-		}
+	recordsErr := l.shareRecords(gid)
+	if err := l.shareDomains(mount, gid); err != nil {
+		return errors.Join(err, recordsErr)
 	}
-	if err == nil && private {
-		l.done.add(SetLockGroup, "root", false)
-	} else if err == nil {
-		l.done.add(SetLockGroup, group, shared && int(st.Gid) == gid)
-	}
-	return errors.Join(lookupErr, err, recordsErr)
+	l.done.add(SetLockGroup, group, already)
+	return recordsErr
 }
 
-// setRecordAccess creates the directory in which lock --once keeps its records across reboots, and shares it with
-// the group or takes it back. It changes no file in it: a member can move any file of that file system there.
-func (l *loading) setRecordAccess(gid int, private bool) error {
+// shareDomains gives dlmfs and the claim files to a group. The mount comes last, so that it does not count as shared
+// after a failure.
+func (l *loading) shareDomains(mount string, gid int) error {
+	if err := l.setDomainAccess(mount, gid, dlmfs.SharedDirMode, dlmfs.SharedFileMode); err != nil {
+		return err
+	}
+	return setAccess(mount, gid, sharedMountMode)
+}
+
+// makeLocksPrivate takes back all that an earlier lock group has had. mountShared says that dlmfs still has the mode
+// for such a group.
+func (l *loading) makeLocksPrivate(mount string, mountShared bool) error {
+	var recordsErr error
+	if !l.preview {
+		recordsErr = l.makeRecordsPrivate()
+	}
+	if !mountShared && !l.claimsShared() {
+		return recordsErr // all domains are private already
+	}
+	if !l.preview {
+		if err := l.makeDomainsPrivate(mount, mountShared); err != nil {
+			return errors.Join(err, recordsErr)
+		}
+	}
+	l.done.addNew(SetLockGroup, "root")
+	return recordsErr
+}
+
+// makeDomainsPrivate gives the claim files back to root, and also dlmfs if that is shared.
+func (l *loading) makeDomainsPrivate(mount string, mountShared bool) error {
+	const rootGID, dirMode, fileMode = 0, 0o755, 0o600
+	if !mountShared {
+		// The claim files outlast an unmount of dlmfs, so they can be shared while the mount is not.
+		return setDirAccess(l.path(dlmfs.ClaimDir), rootGID, dirMode, fileMode)
+	}
+	mountErr := setAccess(mount, rootGID, dlmfsMode)
+	return errors.Join(mountErr, l.setDomainAccess(mount, rootGID, dirMode, fileMode))
+}
+
+// shareRecords creates the directory in which lock --once keeps its records across reboots, and shares it with a
+// group. It changes no file in it: a member can move any file of that file system there.
+func (l *loading) shareRecords(gid int) error {
 	dir := l.path(dlmfs.RecordDir)
 	if dlmfs.MakeRecordDir(dir) != nil {
 		return nil // /var is read-only or not mounted yet, and the locks work without it
 	}
-	if !private {
-		return setAccess(dir, gid, dlmfs.SharedRecordDirMode)
+	return setAccess(dir, gid, dlmfs.SharedRecordDirMode)
+}
+
+// makeRecordsPrivate is like shareRecords, but takes the directory back from a group.
+func (l *loading) makeRecordsPrivate() error {
+	dir := l.path(dlmfs.RecordDir)
+	if dlmfs.MakeRecordDir(dir) != nil {
+		return nil // as in shareRecords
 	}
 	// The directory outlasts a reboot, so the mode of dlmfs does not show whether it is shared.
 	var st unix.Stat_t
@@ -133,11 +163,11 @@ func (l *loading) closeDLMFS() error {
 	}
 	if !l.preview {
 		if err := os.Chmod(mount, dlmfsMode); err != nil {
-			l.done.add(Skip, err.Error(), false)
+			l.done.addNew(Skip, err.Error())
 			return nil
 		}
 	}
-	l.done.add(closeToUsers, mount, false)
+	l.done.addNew(closeToUsers, mount)
 	return nil
 }
 
@@ -182,29 +212,36 @@ func setDirAccess(dir string, gid int, dirMode, fileMode uint32) error {
 // becomes the owner, so that a user of an earlier group keeps nothing. It follows no link, because
 // users can write to the directory. O_PATH does not request a lock.
 func setAccess(path string, gid int, mode uint32) error {
+	const op = "change the group and mode of"
 	fd, err := unix.Open(path, unix.O_PATH|unix.O_NOFOLLOW|unix.O_CLOEXEC, 0)
 	if err == unix.ENOENT {
 		return nil
 	}
-	if err == nil {
-		defer unix.Close(fd)
-		var st unix.Stat_t
-		err = unix.Fstat(fd, &st)
-		kind := st.Mode & unix.S_IFMT
-		// Change only directories, and regular files that have a single name. A
-		// link could lead to a file elsewhere.
-		linked := kind != unix.S_IFDIR && (kind != unix.S_IFREG || st.Nlink > 1)
-		alreadySet := int(st.Gid) == gid && st.Mode&0o7777 == mode
-		if err != nil || linked || alreadySet {
-			return os.NewSyscallError("fstat", err)
-		}
-		if err = unix.Fchownat(fd, "", os.Geteuid(), gid, unix.AT_EMPTY_PATH); err == nil {
-			// fchmod(2) does not accept a descriptor with O_PATH.
-			err = unix.Chmod("/proc/self/fd/"+strconv.Itoa(fd), mode)
-		}
-	}
 	if err != nil {
-		return &fs.PathError{Op: "change the group and mode of", Path: path, Err: err}
+		return &fs.PathError{Op: op, Path: path, Err: err}
+	}
+	defer unix.Close(fd)
+
+	var st unix.Stat_t
+	if err := unix.Fstat(fd, &st); err != nil {
+		return os.NewSyscallError("fstat", err)
+	}
+	kind := st.Mode & unix.S_IFMT
+	isFileWithOneName := kind == unix.S_IFREG && st.Nlink <= 1
+	if kind != unix.S_IFDIR && !isFileWithOneName {
+		// With a symbolic or hard link, a user could have root give away a file elsewhere.
+		return nil
+	}
+	if int(st.Gid) == gid && st.Mode&0o7777 == mode {
+		return nil
+	}
+
+	if err := unix.Fchownat(fd, "", os.Geteuid(), gid, unix.AT_EMPTY_PATH); err != nil {
+		return &fs.PathError{Op: op, Path: path, Err: err}
+	}
+	// fchmod(2) does not accept a descriptor with O_PATH.
+	if err := unix.Chmod("/proc/self/fd/"+strconv.Itoa(fd), mode); err != nil {
+		return &fs.PathError{Op: op, Path: path, Err: err}
 	}
 	return nil
 }

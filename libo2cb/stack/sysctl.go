@@ -27,7 +27,7 @@ func (l *loading) setSysctls() error {
 	// already written the values that Missing reads.
 	if !l.preview {
 		if err := sysctl.Pin(l.root, restart); err != nil {
-			l.done.add(Skip, fmt.Sprintf("the kernel's parameters for tuned: %v", err), false)
+			l.done.addNew(Skip, fmt.Sprintf("the kernel's parameters for tuned: %v", err))
 		}
 	}
 	missing := sysctl.Missing(l.root, restart)
@@ -35,11 +35,11 @@ func (l *loading) setSysctls() error {
 		assignment := name + "=" + shellword.Quote(missing[name])
 		if !l.preview {
 			if err := smallfile.Set(sysctl.Path(l.root, name), missing[name]); err != nil {
-				l.done.add(Skip, fmt.Sprintf("%s: %v", assignment, err), false)
+				l.done.addNew(Skip, fmt.Sprintf("%s: %v", assignment, err))
 				continue
 			}
 		}
-		l.done.add(setParameter, assignment, false)
+		l.done.addNew(setParameter, assignment)
 	}
 	return nil
 }
