@@ -123,22 +123,9 @@ func (i *Interview) Answer(text string) (note string, err error) {
 	case aboutEnabled:
 		err = i.enabled(text)
 	case aboutCluster:
-		// The cluster has an answer already only if misplaced has taken it from
-		// the question about the stack. Then this answer may be the stack.
-		if swapped := i.answers.Cluster != nil && i.isStack(text); swapped {
-			err = i.stack(text)
-		} else {
-			err = i.cluster(text)
-		}
+		err = i.answerCluster(text)
 	case aboutStack:
-		if note := i.misplaced(text); note != "" {
-			i.next()
-			return note, nil
-		}
-		err = i.stack(text)
-		if was := cmp.Or(i.current.Stack, defaultStack); err == nil && text != "" && text != was {
-			note = fmt.Sprintf("the cluster stack changes from %s to %s", was, text)
-		}
+		note, err = i.answerStack(text)
 	default:
 		err = i.number().accept(text)
 	}
@@ -194,32 +181,70 @@ func (i *Interview) stack(text string) error {
 	return nil
 }
 
-// misplaced accepts an answer to the question about the stack that belongs to another question, because
-// the dialogues of ocfs2-tools differ in their order. The note is empty if the answer is not of that kind.
-func (i *Interview) misplaced(text string) (note string) {
-	if text == "" {
-		return ""
-	}
-	if i.script && isDecimal(text) {
+// The dialogues of ocfs2-tools differ in their order, and scripts answer without reading the questions:
+//
+//	ours:  enabled, cluster, stack,   threshold, ...
+//	1.8:   enabled, stack,   cluster, threshold, ...
+//	1.4:   enabled, cluster,          threshold, ...
+//
+// The other orders show at our question about the stack, which then gets a cluster's name (1.8) or a number (1.4).
+
+// answerStack takes the answer to the question about the stack, which may belong to another question.
+func (i *Interview) answerStack(text string) (note string, err error) {
+	switch {
+	case text == "":
+		return "", nil
+	case i.script && isDecimal(text):
 		i.pending = text
-		return fmt.Sprintf("took %s for the heartbeat dead threshold: the answers have the order of ocfs2-tools 1.4, which asks for no stack", text)
+		return fmt.Sprintf("took %s for the heartbeat dead threshold: the answers have the order of ocfs2-tools 1.4, which asks for no stack", text), nil
+	case i.isClusterForStack(text):
+		return i.takeAsCluster(text), nil
 	}
-	// Take text for the cluster only if it can be a cluster's name, and nothing
-	// shows that it was meant as the stack. A nil clusterAnswer means that the
-	// cluster was kept, or has not been asked for yet.
-	clusterAnswer := i.answers.Cluster
-	inOrder := (clusterAnswer != nil && *clusterAnswer != defaultStack) || text == defaultStack
-	isCluster := text == NoCluster || (Change{BootCluster, text}).Check() == nil
-	choosesStack := clusterAnswer == nil && i.isStack(text)
-	if inOrder || !isCluster || choosesStack {
-		return ""
+	if err := i.stack(text); err != nil {
+		return "", err
 	}
-	i.answers.Stack, i.answers.Cluster = clusterAnswer, &text // the answers are swapped
-	if !i.script {
-		i.stackFirst = true // it may be a typo, so the next question is the cluster
-		return fmt.Sprintf("took %s for the cluster, because it is not a known cluster stack; press Enter to confirm it", text)
+	if was := cmp.Or(i.current.Stack, defaultStack); text != was {
+		return fmt.Sprintf("the cluster stack changes from %s to %s", was, text), nil
 	}
-	return fmt.Sprintf("took %s for the cluster: the answers have the order of ocfs2-tools 1.8, which asks for the stack first", text)
+	return "", nil
+}
+
+// isClusterForStack reports whether an answer to the question about the stack is meant as the cluster.
+func (i *Interview) isClusterForStack(text string) bool {
+	canBeCluster := text == NoCluster || (Change{BootCluster, text}).Check() == nil
+	if !canBeCluster || text == defaultStack {
+		return false
+	}
+	if i.answers.Cluster == nil {
+		// The cluster was kept, or has not been asked for yet. Only the text itself shows what it is.
+		return !i.isStack(text)
+	}
+	// In the order of 1.8, the question about the cluster has got the stack.
+	return *i.answers.Cluster == defaultStack
+}
+
+// takeAsCluster stores an answer to the question about the stack as the cluster, and returns a note that says so.
+// The earlier answer about the cluster, if there is one, becomes the stack.
+func (i *Interview) takeAsCluster(text string) (note string) {
+	i.answers.Stack = i.answers.Cluster
+	i.answers.Cluster = &text
+	if i.script {
+		return fmt.Sprintf("took %s for the cluster: the answers have the order of ocfs2-tools 1.8, which asks for the stack first", text)
+	}
+	// A person may have mistyped the stack. With stackFirst, the next question is the cluster, and shows the text as
+	// its default.
+	i.stackFirst = true
+	return fmt.Sprintf("took %s for the cluster, because it is not a known cluster stack; press Enter to confirm it", text)
+}
+
+// answerCluster takes the answer to the question about the cluster.
+func (i *Interview) answerCluster(text string) error {
+	// The cluster has an answer already only after takeAsCluster. If the user has swapped the two answers, this one is
+	// the stack.
+	if i.answers.Cluster != nil && i.isStack(text) {
+		return i.stack(text)
+	}
+	return i.cluster(text)
 }
 
 // isStack reports whether an answer is the configured stack, or one that ocfs2-tools knows.
@@ -232,9 +257,9 @@ func (i *Interview) isStack(text string) bool {
 type numberQuestion struct {
 	name, unit string
 	setting    cluster.Setting
-	current    int64   // the current value, or the kernel's default if the file has none
-	answer     **int64 // the field of Answers to set
-	below      int64   // an exclusive upper limit, or 0
+	current    int64       // the current value, or the kernel's default if the file has none
+	store      func(int64) // sets its field of Answers
+	below      int64       // an exclusive upper limit, or 0
 }
 
 // number returns the current question, which must be about a number.
@@ -250,7 +275,7 @@ func (i *Interview) number() numberQuestion {
 			name:    "heartbeat dead threshold",
 			setting: cluster.DeadThreshold,
 			current: int64(current.DeadThreshold),
-			answer:  &i.answers.HeartbeatThreshold,
+			store:   func(n int64) { i.answers.HeartbeatThreshold = &n },
 		}
 	case aboutIdle:
 		return numberQuestion{
@@ -258,19 +283,24 @@ func (i *Interview) number() numberQuestion {
 			unit:    " in ms",
 			setting: cluster.IdleTimeout,
 			current: idle,
-			answer:  &i.answers.IdleTimeoutMS,
+			store:   func(n int64) { i.answers.IdleTimeoutMS = &n },
 		}
 	case aboutKeepalive:
-		return numberQuestion{name: "network keepalive delay", unit: " in ms",
-			setting: cluster.KeepaliveDelay, current: current.KeepaliveDelay.Milliseconds(),
-			answer: &i.answers.KeepaliveDelayMS, below: idle}
+		return numberQuestion{
+			name:    "network keepalive delay",
+			unit:    " in ms",
+			setting: cluster.KeepaliveDelay,
+			current: current.KeepaliveDelay.Milliseconds(),
+			store:   func(n int64) { i.answers.KeepaliveDelayMS = &n },
+			below:   idle,
+		}
 	}
 	return numberQuestion{
 		name:    "network reconnect delay",
 		unit:    " in ms",
 		setting: cluster.ReconnectDelay,
 		current: current.ReconnectDelay.Milliseconds(),
-		answer:  &i.answers.ReconnectDelayMS,
+		store:   func(n int64) { i.answers.ReconnectDelayMS = &n },
 	}
 }
 
@@ -300,7 +330,7 @@ func (n numberQuestion) accept(text string) error {
 		return wrong("%s must be less than the network idle timeout of %d", n.name, n.below)
 	}
 	if text != "" {
-		*n.answer = &number
+		n.store(number)
 	}
 	return nil
 }
