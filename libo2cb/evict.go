@@ -128,7 +128,7 @@ func (m *Manager) eviction(ladder Ladder, observe func(Eviction)) evict.Options 
 		Log:     m.log,
 		Notify:  m.notifyOfWait,
 		SilentNodes: func() []string {
-			names, _ := patience.Do(context.Background(), time.Second, nil, m.silentNodes) // configfs may block
+			names, _ := patience.AbandonAfter(context.Background(), time.Second, nil, m.silentNodes) // configfs may block
 			return names
 		},
 	}

@@ -44,7 +44,7 @@ func Untrusted(ctx context.Context, o Options) cluster.Findings {
 	var places []string // already reported; each gets one warning
 	// Check the two lists separately, so that a hang in the second does not hide the first.
 	for _, paths := range []func(string) []string{fixedPaths, namedPaths} {
-		all, _ := patience.Until(ctx, func() ([]*trust.Violation, error) { // other checks report what hangs
+		all, _ := patience.AbandonOnCancel(ctx, func() ([]*trust.Violation, error) { // other checks report what hangs
 			return trust.Violations(root, paths(root)...), nil
 		})
 		for _, v := range all {

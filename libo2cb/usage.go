@@ -63,7 +63,7 @@ func (m *Manager) Locks(ctx context.Context) (LockReport, error) { return m.Lock
 // LocksIn is like Locks for one domain, or for all if domain is empty. See [usage.View.LocksIn].
 func (m *Manager) LocksIn(ctx context.Context, domain string) (r LockReport, err error) {
 	if r, err = m.usage.LocksIn(ctx, domain); r.WaitsForNode() {
-		r.SilentNodes, _ = patience.Do(ctx, time.Second, nil, m.silentNodes) // configfs blocks while a heartbeat starts
+		r.SilentNodes, _ = patience.AbandonAfter(ctx, time.Second, nil, m.silentNodes) // configfs blocks while a heartbeat starts
 	}
 	if _, isUnknown := errors.AsType[*UnknownDomainError](err); !isUnknown { // that error needs no context
 		explain("locks", &err)

@@ -235,7 +235,7 @@ func TestComesBack(t *testing.T) {
 	do(t, err)
 	defer domain.Close()
 	eventually(t, "it is kept for the node that is back", func() bool {
-		node, err := board.Hear(t.Context(), domain, libo2dlm.Name("m.web"))
+		node, err := board.Read(t.Context(), domain, libo2dlm.Name("m.web"))
 		return err == nil && node == all[1].config.node
 	})
 	do(t, os.Remove(filepath.Join(shared, "slow")))

@@ -98,6 +98,6 @@ func CheckJoin(ctx context.Context, root, domain string) error {
 
 // isJoined reports whether a domain's directory exists. The lookup blocks while another process joins or leaves a domain.
 func isJoined(ctx context.Context, domain string) bool {
-	_, err := patience.Until(ctx, func() (os.FileInfo, error) { return os.Lstat(domain) })
+	_, err := patience.AbandonOnCancel(ctx, func() (os.FileInfo, error) { return os.Lstat(domain) })
 	return err == nil
 }

@@ -61,7 +61,7 @@ func (e *evictor) rankRegions(ctx context.Context, regions []cluster.Region, rea
 	defer cancel()
 	heartbeats := make(map[string][]volume.Slot) // by the name of the region
 	for _, r := range regions {
-		blocks, err := patience.Until(ctx, func() ([]volume.Slot, error) { return read(r) })
+		blocks, err := patience.AbandonOnCancel(ctx, func() ([]volume.Slot, error) { return read(r) })
 		if err != nil {
 			// The disk has failed or hangs. The region gets no entry, and so goes last. An empty entry would
 			// put it first, although other nodes may share it.

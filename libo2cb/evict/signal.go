@@ -67,7 +67,7 @@ var errTouch = errors.New("the lock file is being removed")
 // touchAll touches lock files. Programs that watch their lock files take this as a request to
 // release the lock. Other programs do not notice it, but get the same grace period.
 func touchAll(ctx context.Context, files []string) {
-	_, _ = patience.Do(ctx, touchTimeout, errTouch, func() (struct{}, error) {
+	_, _ = patience.AbandonAfter(ctx, touchTimeout, errTouch, func() (struct{}, error) {
 		now := []unix.Timespec{{Nsec: unix.UTIME_NOW}, {Nsec: unix.UTIME_NOW}}
 		for _, file := range files {
 			// If the file is gone, its lock has been released.

@@ -92,7 +92,7 @@ func (r startRequest) checkResponds(ctx context.Context) error {
 	}
 	device := r.Targets[0].Device
 	noAnswer := &volume.Error{Op: "read", Path: device, Block: volume.NoBlock, Found: "the disk does not answer", Err: unix.ETIMEDOUT}
-	_, err := patience.Do(ctx, volume.Patience, noAnswer, func() (none struct{}, _ error) {
+	_, err := patience.AbandonAfter(ctx, volume.Patience, noAnswer, func() (none struct{}, _ error) {
 		_, _ = volume.Open(device) // the start reports such an error
 		return none, nil
 	})

@@ -74,7 +74,7 @@ const writeTimeout = 500 * time.Millisecond
 func Keep(file, why string) error {
 	r := Reason{Time: time.Now().Round(time.Millisecond), Why: short(why)}
 	errTimeout := fmt.Errorf("write %s: the disk does not answer", file)
-	_, err := patience.Do(context.Background(), writeTimeout, errTimeout, func() (struct{}, error) {
+	_, err := patience.AbandonAfter(context.Background(), writeTimeout, errTimeout, func() (struct{}, error) {
 		return struct{}{}, update(file, func(all []Reason) []Reason { return append(all, r) })
 	})
 	return err

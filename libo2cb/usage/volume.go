@@ -187,7 +187,7 @@ func (l *useScan) mapped(ctx context.Context, dir string) []string {
 	if unix.Stat(dir, &owner) != nil || l.timeouts[owner.Uid] >= maxTimeouts {
 		return nil
 	}
-	devices, err := patience.Do(ctx, mapsTimeout, errMapsTimeout, func() ([]string, error) {
+	devices, err := patience.AbandonAfter(ctx, mapsTimeout, errMapsTimeout, func() ([]string, error) {
 		return procfs.MappedDevices(dir)
 	})
 	if errors.Is(err, errMapsTimeout) {

@@ -28,7 +28,7 @@ func Close(descriptors []int) {
 		unix.Close(fd)
 	}
 	for _, path := range flags {
-		_, _ = patience.Do(context.Background(), lockflag.Timeout, os.ErrDeadlineExceeded, func() (struct{}, error) {
+		_, _ = patience.AbandonAfter(context.Background(), lockflag.Timeout, os.ErrDeadlineExceeded, func() (struct{}, error) {
 			return struct{}{}, lower(path)
 		})
 	}

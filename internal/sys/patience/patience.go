@@ -3,7 +3,7 @@
 // Package patience waits for a call that may hang, in the kernel or on user input, and abandons it
 // when the caller gives up.
 //
-// Do not use Until and Do for calls that a context can cancel.
+// Do not use AbandonOnCancel and AbandonAfter for calls that a context can cancel.
 package patience
 
 import (
@@ -16,9 +16,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Until runs do in a goroutine. If ctx ends first, it returns the context's cause. The goroutine
-// and its thread then remain until do returns.
-func Until[T any](ctx context.Context, do func() (T, error)) (T, error) {
+// AbandonOnCancel runs do in a goroutine. If ctx ends first, it returns the context's cause. The
+// goroutine and its thread then remain until do returns.
+func AbandonOnCancel[T any](ctx context.Context, do func() (T, error)) (T, error) {
 	type answer struct {
 		value T
 		err   error
@@ -37,11 +37,11 @@ func Until[T any](ctx context.Context, do func() (T, error)) (T, error) {
 	}
 }
 
-// Do is like [Until], but fails with the error late after a time limit.
-func Do[T any](ctx context.Context, limit time.Duration, late error, do func() (T, error)) (T, error) {
+// AbandonAfter is like [AbandonOnCancel], but fails with the error late after a time limit.
+func AbandonAfter[T any](ctx context.Context, limit time.Duration, late error, do func() (T, error)) (T, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, late)
 	defer cancel()
-	return Until(ctx, do)
+	return AbandonOnCancel(ctx, do)
 }
 
 // Guard protects a loop from a call that it repeats, and that may hang. The loop waits for a hanging call only once.
@@ -49,12 +49,12 @@ type Guard struct{ busy atomic.Bool }
 
 var errLate = errors.New("no answer in time")
 
-// Try is like [Do], but does not call do while an earlier call has not returned. The error is then EALREADY.
+// Try is like [AbandonAfter], but does not call do while an earlier call has not returned. The error is then EALREADY.
 func Try[T any](g *Guard, limit time.Duration, do func() (T, error)) (value T, err error) {
 	if g.busy.Swap(true) {
 		return value, syscall.EALREADY
 	}
-	return Do(context.Background(), limit, errLate, func() (T, error) {
+	return AbandonAfter(context.Background(), limit, errLate, func() (T, error) {
 		defer g.busy.Store(false)
 		return do()
 	})

@@ -56,7 +56,7 @@ func Started(root string) Store { return Store(rootpath.Join(root, "run/o2cb-fen
 
 // Save replaces the record of the block's node in a region. To make room, it never removes those of the running regions.
 func (s Store) Save(region string, r Record, running ...cluster.Region) error {
-	_, err := patience.Do(context.Background(), diskTimeout, os.ErrDeadlineExceeded, func() (none struct{}, _ error) {
+	_, err := patience.AbandonAfter(context.Background(), diskTimeout, os.ErrDeadlineExceeded, func() (none struct{}, _ error) {
 		if err := smallfile.MakeDirectories(string(s)); err != nil {
 			return none, err
 		}
@@ -97,7 +97,7 @@ func (s Store) HasGeneration(block volume.Slot) bool {
 
 // load returns the records of a node, except for those that are damaged or cannot be read.
 func (s Store) load(node int) []Record {
-	all, _ := patience.Do(context.Background(), diskTimeout, os.ErrDeadlineExceeded, func() (all []Record, _ error) {
+	all, _ := patience.AbandonAfter(context.Background(), diskTimeout, os.ErrDeadlineExceeded, func() (all []Record, _ error) {
 		entries, err := os.ReadDir(string(s))
 		for _, e := range entries {
 			if filepath.Ext(e.Name()) != suffix(node) {

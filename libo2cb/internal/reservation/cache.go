@@ -25,7 +25,7 @@ import (
 // restoreFlushes corrects the cache mode of the paths that have just been registered. It waits for pathLimit at most.
 // The disk need not be reserved now, because the reservation may have ended since the boot.
 func (d *Disk) restoreFlushes(registered []string) {
-	_, _ = patience.Do(context.Background(), pathLimit, os.ErrDeadlineExceeded, func() (struct{}, error) {
+	_, _ = patience.AbandonAfter(context.Background(), pathLimit, os.ErrDeadlineExceeded, func() (struct{}, error) {
 		for _, p := range d.paths {
 			if !slices.Contains(registered, p.id) {
 				continue

@@ -87,7 +87,7 @@ func readVolumes(ctx context.Context, root string, devices []string) ([]*volume.
 
 // openPatiently is [volume.Open] for a disk that may hang. It abandons the read after volume.Patience.
 func openPatiently(device string) (*volume.Volume, error) {
-	return patience.Do(context.Background(), volume.Patience, noAnswerError(device), func() (*volume.Volume, error) {
+	return patience.AbandonAfter(context.Background(), volume.Patience, noAnswerError(device), func() (*volume.Volume, error) {
 		return volume.Open(device)
 	})
 }

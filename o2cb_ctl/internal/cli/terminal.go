@@ -45,7 +45,7 @@ func (s Streams) Ask(ctx context.Context, question string, refused error) error 
 // question.
 func (s Streams) answer(ctx context.Context, question string) (string, error) {
 	fmt.Fprint(s.Err, question)
-	line, err := patience.Until(ctx, func() (string, error) { return bufio.NewReader(s.In).ReadString('\n') })
+	line, err := patience.AbandonOnCancel(ctx, func() (string, error) { return bufio.NewReader(s.In).ReadString('\n') })
 	if err != nil {
 		fmt.Fprintln(s.Err)
 	}
@@ -106,7 +106,7 @@ func (s Streams) AskSecret(ctx context.Context, question string) (string, error)
 		fmt.Fprintln(s.Err)
 	}()
 	fmt.Fprint(s.Err, question)
-	return patience.Until(ctx, func() (string, error) {
+	return patience.AbandonOnCancel(ctx, func() (string, error) {
 		line, _ := bufio.NewReader(file).ReadString('\n')
 		return strings.TrimRight(line, "\r\n"), nil
 	})

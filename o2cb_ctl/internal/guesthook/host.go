@@ -225,7 +225,7 @@ func (h Host) startHolder(ctx context.Context, d call, m mode) error {
 		return undecided(fmt.Errorf("start the process that keeps the locks: %w", err))
 	}
 	defer conn.Close()
-	answer, err := patience.Until(ctx, func() (f reexec.Failure, err error) {
+	answer, err := patience.AbandonOnCancel(ctx, func() (f reexec.Failure, err error) {
 		if _, err = conn.Receive(&f); err != nil {
 			err = undecided(fmt.Errorf("the process that keeps the locks has exited: %w", err))
 		}

@@ -61,7 +61,7 @@ func (l taggedLease) wasReleased() bool {
 
 // leaseDomains returns the domains that may have leases, and can be listed now.
 func (m machine) leaseDomains(ctx context.Context, sleepers []sleeper) []string {
-	domains, _ := patience.Do(ctx, listTimeout, os.ErrDeadlineExceeded, func() ([]string, error) {
+	domains, _ := patience.AbandonAfter(ctx, listTimeout, os.ErrDeadlineExceeded, func() ([]string, error) {
 		return smallfile.Directories(m.status.Stack.DLMFS)
 	})
 	return slices.DeleteFunc(domains, func(domain string) bool {

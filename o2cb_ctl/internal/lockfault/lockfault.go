@@ -79,13 +79,13 @@ func FindIn(ctx context.Context, system libo2cb.Options, status libo2cb.Status, 
 	}
 	// Each of the three searches can block while a process joins a domain. One that fails or times out finds
 	// nothing.
-	stuck, _ := patience.Until(ctx, func() ([]Fault, error) { return m.stuckRequests(ctx, sleepers) })
+	stuck, _ := patience.AbandonOnCancel(ctx, func() ([]Fault, error) { return m.stuckRequests(ctx, sleepers) })
 	isOther := func(domain string) bool { return onlyDomain != "" && domain != onlyDomain }
 	domains := slices.DeleteFunc(m.leaseDomains(ctx, sleepers), isOther)
-	fromReaders, _ := patience.Until(ctx, func() ([]Fault, error) {
+	fromReaders, _ := patience.AbandonOnCancel(ctx, func() ([]Fault, error) {
 		return append(m.foreignReaders(sleepers), m.blockedLeases(domains)...), nil
 	})
-	abandoned, _ := patience.Until(ctx, func() ([]Fault, error) { return m.abandonedLeases(ctx, domains) })
+	abandoned, _ := patience.AbandonOnCancel(ctx, func() ([]Fault, error) { return m.abandonedLeases(ctx, domains) })
 	return slices.DeleteFunc(slices.Concat(stuck, abandoned, fromReaders), func(f Fault) bool { return isOther(f.Domain) })
 }
 

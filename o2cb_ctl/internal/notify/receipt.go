@@ -85,7 +85,7 @@ func (s *state) dropReportedEvents(to string, exchange func(next []byte) []byte)
 func exchangeReceipt(ctx context.Context, mount string, next []byte) []byte {
 	ctx, stop := context.WithTimeout(ctx, lockTimeout)
 	defer stop()
-	receipt, err := patience.Until(ctx, func() ([]byte, error) {
+	receipt, err := patience.AbandonOnCancel(ctx, func() ([]byte, error) {
 		held, err := (&operation.Runner{Root: "/"}).TakeLock(ctx, unix.LOCK_SH) // leaving the domain fails while a lock is open
 		if err != nil {
 			return nil, err

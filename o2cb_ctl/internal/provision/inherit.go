@@ -15,9 +15,9 @@ import (
 // This file copies the mounts of a member to a node that is being added. Before the new node may mount a volume, it
 // must show that it has the shared disk itself, and not a copy.
 
-// lookAtMounts stores in n.mounts the lines of fstab that the new machine gets. If the machine cannot mount a volume,
+// inspectMounts stores in n.mounts the lines of fstab that the new machine gets. If the machine cannot mount a volume,
 // that is a problem for a line that is mounted at boot. Any other line is skipped, with a task.
-func (s *session) lookAtMounts(ctx context.Context, m *members, n *newcomer, found *Problems) error {
+func (s *session) inspectMounts(ctx context.Context, m *members, n *newcomer, found *Problems) error {
 	shared, err := call(ctx, m.own, machine.StepDescribe, s.r.cluster)
 	if err != nil {
 		return err

@@ -75,7 +75,7 @@ func askPeers(ctx context.Context, c *libo2cb.ClusterStatus, differing []libo2cb
 	}
 	answer := make(chan peerAnswer, 1)
 	go func() {
-		a, late := patience.Until(ctx, func() (peerAnswer, error) {
+		a, late := patience.AbandonOnCancel(ctx, func() (peerAnswer, error) {
 			report, err := ask(ctx, options)
 			return peerAnswer{report, err}, nil
 		})

@@ -2,9 +2,9 @@
 
 // Package board shares state between the nodes of a cluster. It uses the value blocks of locks, so it needs neither a
 // network port nor a file on a shared disk. It has three kinds of state:
-//   - A note is a short text under a name, in memory only. [Say] writes it and [Hear] reads it.
+//   - A note is a short text under a name, in memory only. [Write] writes it and [Read] reads it.
 //   - A [Card] is a note with a node's status and configuration checksums. [Show] writes it and [Seek] reads it.
-//   - A [Wish] is the desired state of a group. [Wishes] replicates it to the disk of every node.
+//   - A [DesiredState] is a group's level, and whether it is frozen. A [Store] replicates it to the disk of every node.
 //
 // A value block is a few bytes that the kernel's lock manager keeps with each lock. The holder of an exclusive lock can
 // write it, and the holder of a shared lock can read it.
@@ -26,9 +26,9 @@ import (
 // MaxNote is the maximum size of a note in bytes.
 const MaxNote = libo2dlm.MaxValue
 
-// Say writes a note that all nodes can read. The note exists only in memory and can be lost when any node fails, so
+// Write writes a note that all nodes can read. The note exists only in memory and can be lost when any node fails, so
 // the writer should check it periodically and write it again.
-func Say(ctx context.Context, d *libo2dlm.Domain, name, text string) error {
+func Write(ctx context.Context, d *libo2dlm.Domain, name, text string) error {
 	h, err := d.Lock(ctx, name, libo2dlm.Exclusive)
 	if err != nil {
 		return err
@@ -36,16 +36,16 @@ func Say(ctx context.Context, d *libo2dlm.Domain, name, text string) error {
 	return errors.Join(h.SetValue([]byte(text)), h.Release())
 }
 
-// SayFirst is like Say, but does not replace a different note. It reports whether it wrote the note.
-func SayFirst(ctx context.Context, d *libo2dlm.Domain, name, text string) (first bool, err error) {
-	return SayIf(ctx, d, name, text, func(there string) bool { return there == "" || there == text })
+// WriteFirst is like Write, but does not replace a different note. It reports whether it wrote the note.
+func WriteFirst(ctx context.Context, d *libo2dlm.Domain, name, text string) (first bool, err error) {
+	return WriteIf(ctx, d, name, text, func(there string) bool { return there == "" || there == text })
 }
 
-// SayIf is a compare-and-set. It is like Say, but writes the note only if replaces returns true for the current note,
+// WriteIf is a compare-and-set. It is like Write, but writes the note only if replaces returns true for the current note,
 // which is "" for a missing note. It reports whether it wrote the note.
-func SayIf(
+func WriteIf(
 	ctx context.Context, d *libo2dlm.Domain, name, text string, replaces func(there string) bool,
-) (said bool, err error) {
+) (written bool, err error) {
 	h, err := d.Lock(ctx, name, libo2dlm.Exclusive)
 	if err != nil {
 		return false, err
@@ -59,8 +59,8 @@ func SayIf(
 	return true, h.SetValue([]byte(text))
 }
 
-// Hear reads a note. A missing note reads as "".
-func Hear(ctx context.Context, d *libo2dlm.Domain, name string) (string, error) {
+// Read reads a note. A missing note reads as "".
+func Read(ctx context.Context, d *libo2dlm.Domain, name string) (string, error) {
 	h, err := d.Lock(ctx, name, libo2dlm.Shared)
 	if err != nil {
 		return "", err
@@ -130,13 +130,13 @@ func cardName(node string) string { return libo2dlm.Name("n." + node) }
 
 // Show publishes a node's card to all other nodes.
 func Show(ctx context.Context, d *libo2dlm.Domain, node string, c Card) error {
-	return Say(ctx, d, cardName(node), c.encode())
+	return Write(ctx, d, cardName(node), c.encode())
 }
 
 // Seek reads a node's card and reports whether there is one. A node that has not joined since the cluster started has
 // no card, and the card of a dead node may be lost.
 func Seek(ctx context.Context, d *libo2dlm.Domain, node string) (c Card, there bool, err error) {
-	text, err := Hear(ctx, d, cardName(node))
+	text, err := Read(ctx, d, cardName(node))
 	if err != nil || text == "" {
 		return Card{}, false, err
 	}

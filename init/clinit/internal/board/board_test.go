@@ -52,15 +52,15 @@ func TestSayFirst(t *testing.T) {
 		want bool
 	}{{"node2", true}, {"node1", false}, {"", false}, {"node1", true}} {
 		if step.text == "" {
-			err = Say(t.Context(), domain, "m.web", "")
-		} else if first, failed := SayFirst(t.Context(), domain, "m.web", step.text); first != step.want {
+			err = Write(t.Context(), domain, "m.web", "")
+		} else if first, failed := WriteFirst(t.Context(), domain, "m.web", step.text); first != step.want {
 			t.Errorf("%s is first: %t, %v", step.text, first, failed)
 		}
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
-	if got, err := Hear(t.Context(), domain, "m.web"); got != "node1" || err != nil {
+	if got, err := Read(t.Context(), domain, "m.web"); got != "node1" || err != nil {
 		t.Errorf("the note says %q, %v", got, err)
 	}
 }

@@ -90,7 +90,7 @@ func File(log *os.File) string {
 func withTimeout(fallback string, find func(context.Context) (string, error)) string {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	text, err := patience.Until(ctx, func() (string, error) { return find(ctx) })
+	text, err := patience.AbandonOnCancel(ctx, func() (string, error) { return find(ctx) })
 	if err != nil {
 		return fallback
 	}

@@ -29,7 +29,7 @@ var errNotMember = errors.New("this node has left the cluster")
 func (m *Member) applyCommand(
 	ctx context.Context,
 	key string,
-	write func(context.Context, *board.Wishes) error,
+	write func(context.Context, *board.Store) error,
 	apply func(*View, decide.DesiredState),
 ) error {
 	s := m.session()
@@ -53,13 +53,13 @@ func (m *Member) applyCommand(
 
 // SetLevel sets the desired level of a group.
 func (m *Member) SetLevel(ctx context.Context, group, level string) error {
-	write := func(ctx context.Context, w *board.Wishes) error { return w.Set(ctx, group, level) }
+	write := func(ctx context.Context, store *board.Store) error { return store.Set(ctx, group, level) }
 	return m.applyCommand(ctx, group, write, m.groupUpdater(group))
 }
 
 // Freeze freezes or thaws a group. No node starts, stops or moves a frozen group.
 func (m *Member) Freeze(ctx context.Context, group string, frozen bool) error {
-	write := func(ctx context.Context, w *board.Wishes) error { return w.Freeze(ctx, group, frozen) }
+	write := func(ctx context.Context, store *board.Store) error { return store.Freeze(ctx, group, frozen) }
 	return m.applyCommand(ctx, group, write, m.groupUpdater(group))
 }
 
@@ -86,7 +86,7 @@ func (m *Member) Drain(ctx context.Context, node string, drained bool) error {
 	if !drained {
 		level = "in use"
 	}
-	write := func(ctx context.Context, w *board.Wishes, key string) error { return w.Set(ctx, key, level) }
+	write := func(ctx context.Context, store *board.Store, key string) error { return store.Set(ctx, key, level) }
 	return m.applyNodeCommand(ctx, node, write)
 }
 
@@ -122,20 +122,20 @@ func (m *Member) DrainIf(ctx context.Context, node string, may func(drained []st
 
 // FreezeNode freezes or thaws the local groups of a node.
 func (m *Member) FreezeNode(ctx context.Context, node string, frozen bool) error {
-	write := func(ctx context.Context, w *board.Wishes, key string) error { return w.Freeze(ctx, key, frozen) }
+	write := func(ctx context.Context, store *board.Store, key string) error { return store.Freeze(ctx, key, frozen) }
 	return m.applyNodeCommand(ctx, node, write)
 }
 
 // applyNodeCommand is applyCommand for the desired state of a node.
 func (m *Member) applyNodeCommand(
-	ctx context.Context, node string, change func(ctx context.Context, w *board.Wishes, key string) error,
+	ctx context.Context, node string, change func(ctx context.Context, store *board.Store, key string) error,
 ) error {
 	node = m.names.resolve(cmp.Or(node, m.Node))
-	write := func(ctx context.Context, w *board.Wishes) error {
-		err := change(ctx, w, nodeKey(node))
+	write := func(ctx context.Context, store *board.Store) error {
+		err := change(ctx, store, nodeKey(node))
 		// Repeat the command for the node's host name, which a daemon uses if it started without cluster.conf.
 		for _, host := range m.names.knownNames(node)[1:] {
-			if failed := change(ctx, w, nodeKey(host)); failed != nil && !errors.Is(failed, board.ErrAlone) {
+			if failed := change(ctx, store, nodeKey(host)); failed != nil && !errors.Is(failed, board.ErrAlone) {
 				return failed
 			}
 		}
@@ -154,7 +154,7 @@ func (m *Member) Halt(ctx context.Context, halted bool) error {
 	if !halted {
 		level = "formed"
 	}
-	write := func(ctx context.Context, w *board.Wishes) error { return w.Set(ctx, haltKey, level) }
+	write := func(ctx context.Context, store *board.Store) error { return store.Set(ctx, haltKey, level) }
 	return m.applyCommand(ctx, haltKey, write, (*View).setHalted)
 }
 
@@ -199,7 +199,7 @@ func (m *Member) Move(ctx context.Context, group, to string) (message string, er
 	}
 	if to != "" {
 		// Set the target even if the group is there already: an earlier move may be taking it away.
-		if err := errors.Join(board.Say(ctx, s.domain, targetNote(group), name), s.notify(ctx, group)); err != nil {
+		if err := errors.Join(board.Write(ctx, s.domain, targetNote(group), name), s.notify(ctx, group)); err != nil {
 			return "", err
 		}
 	} else if holder := m.group(group).Holder; holder != "" {

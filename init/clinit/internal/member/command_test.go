@@ -20,8 +20,8 @@ func TestDrainIsStoredElsewhere(t *testing.T) {
 	if b.step().Drained {
 		t.Error("the other node is drained")
 	}
-	if wish, err := a.store.Look(t.Context(), nodeKey("a")); err != nil || wish.Second == 0 || !b.store.Knows(nodeKey("a")) {
-		t.Errorf("no other node has %+v: %v", wish, err)
+	if desired, err := a.store.Look(t.Context(), nodeKey("a")); err != nil || desired.Second == 0 || !b.store.Knows(nodeKey("a")) {
+		t.Errorf("no other node has %+v: %v", desired, err)
 	}
 }
 

@@ -79,7 +79,7 @@ func (pl *poller) publishOffers(groups map[string]GroupPlan) {
 		if note == pl.offered[name] {
 			continue
 		}
-		err := board.Say(pl.ctx, pl.domain, offerNote(name, pl.Node), note)
+		err := board.Write(pl.ctx, pl.domain, offerNote(name, pl.Node), note)
 		pl.pollProgress.touch()
 		if err != nil {
 			pl.warn("group "+name, err)
@@ -96,7 +96,7 @@ func (pl *poller) publishOffers(groups map[string]GroupPlan) {
 func (s *session) offers(ctx context.Context, group string, peers map[string]peer) (string, error) {
 	var b strings.Builder
 	for _, node := range slices.Sorted(maps.Keys(peers)) {
-		note, err := board.Hear(ctx, s.domain, offerNote(group, node))
+		note, err := board.Read(ctx, s.domain, offerNote(group, node))
 		if err != nil {
 			return "", err
 		}
@@ -120,7 +120,7 @@ func (pl *poller) readGuest(name string, mine bool, token libo2dlm.Token, g *Gro
 	// Join the parts of the failure. The first part that does not fill its note is the last.
 	var text string
 	for part := 0; g.Holder != "" && part < failureParts && len(text) == part*board.MaxNote; part++ {
-		note, err := board.Hear(pl.ctx, pl.domain, failureNote(name, part))
+		note, err := board.Read(pl.ctx, pl.domain, failureNote(name, part))
 		if err != nil {
 			return err
 		}
@@ -157,7 +157,7 @@ func (m *Member) updateGuestNotes(group string, write func(*session) error, appl
 
 // SetTarget reserves the lease of an owned guest for the node to which the guest has migrated.
 func (m *Member) SetTarget(group, node string) {
-	m.updateGuestNotes(group, func(s *session) error { return board.Say(s.ctx, s.domain, targetNote(group), node) },
+	m.updateGuestNotes(group, func(s *session) error { return board.Write(s.ctx, s.domain, targetNote(group), node) },
 		func(g *Group) { g.Target = node })
 }
 
@@ -169,7 +169,7 @@ func (m *Member) ReportFailure(group, target, why string) {
 		// Write the last part first, because a reader begins with the first part.
 		for part := min(len(text)/board.MaxNote, failureParts-1); part >= 0; part-- {
 			chunk := text[part*board.MaxNote : min(len(text), (part+1)*board.MaxNote)]
-			if err := board.Say(s.ctx, s.domain, failureNote(group, part), chunk); err != nil {
+			if err := board.Write(s.ctx, s.domain, failureNote(group, part), chunk); err != nil {
 				return err
 			}
 		}
@@ -192,7 +192,7 @@ func (m *Member) MoveGuest(ctx context.Context, group, to string) (message strin
 	}
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	if err := errors.Join(board.Say(ctx, s.domain, targetNote(group), to), s.notify(ctx, group)); err != nil {
+	if err := errors.Join(board.Write(ctx, s.domain, targetNote(group), to), s.notify(ctx, group)); err != nil {
 		return "", err
 	}
 	m.updateGroup(group, func(g *Group) { g.Target = to; g.calls++ }) // a --wait may follow before the next poll

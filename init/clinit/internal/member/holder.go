@@ -85,7 +85,7 @@ func (pl *poller) findHolder(name string) (node string, token libo2dlm.Token, un
 // heldByDaemon reports whether the owner with that token is a daemon. Another program can hold the lease too (see
 // package owner). If that program is killed, its record stays and no notification is sent, so only a probe shows it.
 func (s *session) heldByDaemon(ctx context.Context, name string, token libo2dlm.Token) bool {
-	note, err := board.Hear(ctx, s.domain, detailNote(name))
+	note, err := board.Read(ctx, s.domain, detailNote(name))
 	return err == nil && decodeDetail(note, token, new(Group))
 }
 

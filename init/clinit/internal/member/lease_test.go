@@ -127,7 +127,7 @@ func TestAcquireReadsTargetAndNameLock(t *testing.T) {
 	local, err := a.domain.Lock(t.Context(), nameLockName("g0"), libo2dlm.Shared)
 	c.must(err)
 	defer local.Release()
-	c.eventually("the target is set", func() bool { return board.Say(t.Context(), a.domain, targetNote("g0"), "b") == nil })
+	c.eventually("the target is set", func() bool { return board.Write(t.Context(), a.domain, targetNote("g0"), "b") == nil })
 	c.eventually("the new owner knows both", func() bool {
 		g := a.acquireOnce("g0")
 		return g.Target == "b" && g.NameClash
@@ -153,7 +153,7 @@ func TestAcquireAfterEndOfSession(t *testing.T) {
 func TestOtherTargetStays(t *testing.T) {
 	c := newCluster(t, "a", "b", "c")
 	a := c.join("a", 0)
-	c.eventually("the target is set", func() bool { return board.Say(t.Context(), a.domain, targetNote("g0"), "c") == nil })
+	c.eventually("the target is set", func() bool { return board.Write(t.Context(), a.domain, targetNote("g0"), "c") == nil })
 	a.updateGroup("g0", func(g *Group) { g.Target = "c" })
 	for name, call := range map[string]func(){
 		"RequestFailback": func() { a.RequestFailback("g0") },
@@ -164,7 +164,7 @@ func TestOtherTargetStays(t *testing.T) {
 		var note string
 		c.eventually("the target is read", func() bool {
 			var err error
-			note, err = board.Hear(t.Context(), a.domain, targetNote("g0"))
+			note, err = board.Read(t.Context(), a.domain, targetNote("g0"))
 			return err == nil
 		})
 		if g := a.group("g0"); note != "c" || g.Target != "c" {
@@ -177,7 +177,7 @@ func TestFailbackAsksTheOwner(t *testing.T) {
 	c, a, b := pair(t, 1)
 	a.acquire("g0", running)
 	c.eventually("the owner is asked to move the group to b", func() bool {
-		_ = board.Say(t.Context(), b.domain, targetNote("g0"), "") // an attempt that has timed out may have left the target
+		_ = board.Write(t.Context(), b.domain, targetNote("g0"), "") // an attempt that has timed out may have left the target
 		b.RequestFailback("g0")
 		b.calls.Wait()
 		g := a.step().Groups["g0"]

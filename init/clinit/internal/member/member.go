@@ -108,7 +108,7 @@ type Member struct {
 // constant or synchronizes itself.
 type session struct {
 	domain     *libo2dlm.Domain
-	store      *board.Wishes
+	store      *board.Store
 	ctx        context.Context // ends with the session
 	calls      sync.WaitGroup  // calls in progress that change a lease or its notes
 	localLocks localLocks
@@ -128,7 +128,7 @@ type session struct {
 func (m *Member) newSession(ctx context.Context, domain *libo2dlm.Domain) *session {
 	m.names.update(m.Nodes())
 	s := &session{domain: domain, ctx: ctx, reportRequests: make(chan reportRequest, 1), woken: make(chan struct{}, 1)}
-	s.store = &board.Wishes{Domain: domain, Dir: m.Dir, Node: m.nodeNumber(), Announce: s.notifyDesired}
+	s.store = &board.Store{Domain: domain, Dir: m.Dir, Node: m.nodeNumber(), Announce: s.notifyDesired}
 	s.livePeers.Store(new(map[string]peer))
 	s.pollProgress.touch()
 	s.pulseProgress.touch()

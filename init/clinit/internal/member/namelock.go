@@ -76,8 +76,8 @@ func isClusterGroup(ctx context.Context, domain *libo2dlm.Domain, name string) (
 // unchecked are the names with such a state, if the cluster has not answered in time. They must not start yet. The
 // other groups have never been cluster groups here, so a slow cluster does not hold them up.
 func (m *Member) FindClashes(ctx context.Context, names []string, hasClusterGroups bool) (clashes, unchecked []string) {
-	wishes := &board.Wishes{Dir: m.Dir}
-	known := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !wishes.Knows(name) })
+	store := &board.Store{Dir: m.Dir}
+	known := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !store.Knows(name) })
 	if !hasClusterGroups {
 		names = known
 	}

@@ -58,8 +58,8 @@ func TestPeerWithLongName(t *testing.T) {
 	c := newCluster(t, "a", "b")
 	a, b := c.join("a", 2), c.unidentified("b.example.com")
 	c.own(b.lease("g0"), "b.example.com")
-	c.must(board.Say(t.Context(), b.domain, targetNote("g0"), "b.example.com"))
-	c.must(board.Say(t.Context(), b.domain, "=news", "changed"))
+	c.must(board.Write(t.Context(), b.domain, targetNote("g0"), "b.example.com"))
+	c.must(board.Write(t.Context(), b.domain, "=news", "changed"))
 	for range 2 * slowPolls {
 		a.step()
 	}
@@ -69,15 +69,15 @@ func TestPeerWithLongName(t *testing.T) {
 	if got, err := a.Move(t.Context(), "g0", "b"); got != "the group is already on that node" {
 		t.Errorf("move: %q, %v", got, err)
 	}
-	if got, err := board.Hear(t.Context(), b.domain, targetNote("g0")); got != "b.example.com" {
+	if got, err := board.Read(t.Context(), b.domain, targetNote("g0")); got != "b.example.com" {
 		t.Errorf("the target is %q: %v", got, err)
 	}
 	if err := a.Drain(t.Context(), "b", true); !errors.Is(err, board.ErrAlone) {
 		t.Error(err)
 	}
-	wishes := board.Wishes{Domain: b.domain, Dir: t.TempDir(), Node: 1}
-	if wish, err := wishes.Look(t.Context(), "=b.example.com"); wish.Level != drainLevel {
-		t.Errorf("the peer reads %+v: %v", wish, err)
+	store := board.Store{Domain: b.domain, Dir: t.TempDir(), Node: 1}
+	if desired, err := store.Look(t.Context(), "=b.example.com"); desired.Level != drainLevel {
+		t.Errorf("the peer reads %+v: %v", desired, err)
 	}
 }
 
@@ -86,7 +86,7 @@ func TestRestartWithLongName(t *testing.T) {
 	c := newCluster(t, "a", "b")
 	previous := c.unidentified("a.example.com")
 	c.own(previous.lease("g0"), "a.example.com")
-	c.must((&board.Wishes{Domain: previous.domain, Dir: t.TempDir()}).Propose(t.Context(), "=a.example.com", drainLevel))
+	c.must((&board.Store{Domain: previous.domain, Dir: t.TempDir()}).Propose(t.Context(), "=a.example.com", drainLevel))
 	a := c.join("a", 1)
 	a.names.host = "a.example.com"
 	if v := a.step(); v.Groups["g0"].Holder != "a" || !v.Drained {

@@ -187,16 +187,16 @@ func (pl *poller) republish() {
 // than the state.
 func (pl *poller) writeStatus(group string, s groupStatus) error {
 	defer pl.pollProgress.touch()
-	if err := board.Say(pl.ctx, pl.domain, detailNote(group), s.detail); err != nil {
+	if err := board.Write(pl.ctx, pl.domain, detailNote(group), s.detail); err != nil {
 		return err
 	}
-	return board.Say(pl.ctx, pl.domain, stateNote(group), s.state)
+	return board.Write(pl.ctx, pl.domain, stateNote(group), s.state)
 }
 
 func (pl *poller) readStatus(group string) (s groupStatus, err error) {
-	s.state, err = board.Hear(pl.ctx, pl.domain, stateNote(group))
+	s.state, err = board.Read(pl.ctx, pl.domain, stateNote(group))
 	if err == nil {
-		s.detail, err = board.Hear(pl.ctx, pl.domain, detailNote(group))
+		s.detail, err = board.Read(pl.ctx, pl.domain, detailNote(group))
 	}
 	return s, err
 }

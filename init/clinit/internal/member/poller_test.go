@@ -116,13 +116,13 @@ func TestRotation(t *testing.T) {
 	c, a, b := pair(t, 12)
 	a.acquire("g9", running)
 	settle(a, b)
-	c.must(board.Say(t.Context(), c.domain(), targetNote("g8"), "a"))
-	c.must(board.Say(t.Context(), c.domain(), stateNote("g9"), ""))
+	c.must(board.Write(t.Context(), c.domain(), targetNote("g8"), "a"))
+	c.must(board.Write(t.Context(), c.domain(), stateNote("g9"), ""))
 	for range 3 * slowPolls {
 		a.step()
 		b.step()
 	}
-	note, err := board.Hear(t.Context(), b.domain, stateNote("g9"))
+	note, err := board.Read(t.Context(), b.domain, stateNote("g9"))
 	if got := b.group("g8").Target; got != "a" || note != "run DONE" || err != nil {
 		t.Errorf("target %q, state %q, %v", got, note, err)
 	}
@@ -147,7 +147,7 @@ func TestLevelAtBoot(t *testing.T) {
 // A desired state that a node restores from its disk reaches a node that has read the group just before.
 func TestRestoredDesiredState(t *testing.T) {
 	c, a, b := pair(t, many)
-	earlier := board.Wishes{Domain: (&testCluster{T: t, mount: fixture.TrustedDir(t)}).domain(), Dir: a.Dir}
+	earlier := board.Store{Domain: (&testCluster{T: t, mount: fixture.TrustedDir(t)}).domain(), Dir: a.Dir}
 	c.must(earlier.Propose(t.Context(), "g9", "more"))
 	a.dirty.add("g9")
 	a.step()

@@ -49,7 +49,7 @@ func (m *Member) sendPulse(s *session) {
 	if m.Alive != nil && !m.Alive() {
 		text += stuckSuffix
 	}
-	_ = board.Say(s.ctx, s.domain, pulseNote(m.Node), text) // the poller reports a failing domain
+	_ = board.Write(s.ctx, s.domain, pulseNote(m.Node), text) // the poller reports a failing domain
 }
 
 // pulse is what a reader knows of the pulses of one daemon.
@@ -124,9 +124,9 @@ func (m *Member) readPulses(s *session, prev map[string]pulse) map[string]pulse 
 // readPulse returns the pulse of a node. With exclusive it takes the note's lock as a writer does, but writes nothing.
 func (s *session) readPulse(node string, exclusive bool) (note string, err error) {
 	if !exclusive {
-		return board.Hear(s.ctx, s.domain, pulseNote(node))
+		return board.Read(s.ctx, s.domain, pulseNote(node))
 	}
-	_, err = board.SayIf(s.ctx, s.domain, pulseNote(node), "", func(current string) bool {
+	_, err = board.WriteIf(s.ctx, s.domain, pulseNote(node), "", func(current string) bool {
 		note = current
 		return false
 	})

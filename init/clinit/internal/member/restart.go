@@ -28,6 +28,6 @@ type RestartResult struct {
 
 // Renew gives the desired state of a group a new serial. A wait then ignores what the owner has published before.
 func (m *Member) Renew(ctx context.Context, group string) error {
-	write := func(ctx context.Context, w *board.Wishes) error { return w.Renew(ctx, group) }
+	write := func(ctx context.Context, store *board.Store) error { return store.Renew(ctx, group) }
 	return m.applyCommand(ctx, group, write, m.groupUpdater(group))
 }

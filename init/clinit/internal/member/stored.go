@@ -6,7 +6,7 @@ import "github.com/o2cb-go/o2cb/init/clinit/internal/board"
 
 // StoredLevel returns the desired level of a group, as this node has stored it in dir.
 func StoredLevel(dir, group string) (string, error) {
-	desired, err := (&board.Wishes{Dir: dir}).Stored(group)
+	desired, err := (&board.Store{Dir: dir}).Stored(group)
 	return desired.Level, err
 }
 
@@ -17,4 +17,4 @@ func StoredHalt(dir string) bool {
 }
 
 // StoredFile returns the file in dir that has the desired state of a group.
-func StoredFile(dir, group string) string { return (&board.Wishes{Dir: dir}).Path(group) }
+func StoredFile(dir, group string) string { return (&board.Store{Dir: dir}).Path(group) }

@@ -79,7 +79,7 @@ type Reader struct{ last string }
 
 // Read returns the topics of the notifications since the last call. If missed is set, anything may have changed.
 func (r *Reader) Read(ctx context.Context, d *libo2dlm.Domain) (topics []Topic, missed bool, err error) {
-	note, err := board.Hear(ctx, d, noteName)
+	note, err := board.Read(ctx, d, noteName)
 	if err != nil {
 		return nil, true, err
 	}

@@ -134,7 +134,7 @@ func (g *graph) setStamps(ctx context.Context, name string, st stamps) error {
 		for _, job := range timer.units("Triggers") {
 			paths = append(paths, g.unit(job).sharedStamps...)
 		}
-		shared, err := patience.Until(ctx, func() (time.Time, error) { return lastSharedRun(timer.name, paths) })
+		shared, err := patience.AbandonOnCancel(ctx, func() (time.Time, error) { return lastSharedRun(timer.name, paths) })
 		if err := cmp.Or(g.err, err); err != nil {
 			return fmt.Errorf("read the last run of %s: %w", timer.name, err)
 		}

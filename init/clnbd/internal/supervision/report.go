@@ -79,8 +79,8 @@ type Server struct {
 	KeyValidUntil time.Time `json:"key_valid_until,omitzero"` // when the first certificate of the key file expires
 }
 
-// Unwell reports whether the server needs an administrator.
-func (s Server) Unwell() bool {
+// NeedsAttention reports whether the server needs an administrator.
+func (s Server) NeedsAttention() bool {
 	down := s.State == Failed || s.State == Stalled
 	return down || s.Exposed != "" || s.DiskError != ""
 }

@@ -32,7 +32,7 @@ type linux struct {
 	configFS atomic.Value               // the mount point of configfs, as Cluster has found it
 	devices  map[int]*fenceagent.Device // the fence devices of the last call of FenceFiles, by node
 	// freesSlotFirst is set for a kernel whose unmount frees the slot before it removes the mount's folder in sysfs.
-	// Linux did that before 4.17. An unknown version counts as such a kernel. See Lasts.
+	// Linux did that before 4.17. An unknown version counts as such a kernel. See StillMounted.
 	freesSlotFirst bool
 }
 

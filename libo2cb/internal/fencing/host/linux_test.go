@@ -32,7 +32,7 @@ func TestLinux(t *testing.T) {
 	fixture.Write(t, m.Root, map[string]string{mountsDir + "/sdx/filecheck": ""})
 	mounts := m.Mounts()
 	i := slices.IndexFunc(mounts, func(m Mount) bool { return m.Device == "sdx" })
-	if i < 0 || m.Lasts(Mount{"sdx", mounts[i].Inode + 1}) {
+	if i < 0 || m.StillMounted(Mount{"sdx", mounts[i].Inode + 1}) {
 		t.Errorf("the mounts are %v", mounts)
 	}
 }
@@ -143,8 +143,8 @@ func TestLasts(t *testing.T) {
 		if tt.otherInode {
 			mount.Inode++
 		}
-		if got := m.Lasts(mount); got != tt.lasts {
-			t.Errorf("%s: Lasts returns %t", name, got)
+		if got := m.StillMounted(mount); got != tt.lasts {
+			t.Errorf("%s: StillMounted returns %t", name, got)
 		}
 	}
 }

@@ -40,7 +40,7 @@ func (l *linux) mountOf(device string) Mount {
 	return Mount{Device: device, Inode: uint64(info.Sys().(*syscall.Stat_t).Ino)}
 }
 
-func (l *linux) Lasts(m Mount) bool {
+func (l *linux) StillMounted(m Mount) bool {
 	// A later mount of the same device has another inode, and may have another slot.
 	if l.mountOf(m.Device) != m {
 		return false

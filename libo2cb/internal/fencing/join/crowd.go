@@ -64,7 +64,7 @@ func (w *PeerWatch) needsWindow(alive aliveFunc) bool {
 func (w *PeerWatch) awaitWindow(ctx context.Context, alive aliveFunc) error {
 	began := w.Now()
 	for w.needsWindow(alive) && !w.Group.enterWindow(began, w.Now()) {
-		if err := w.Sleep(ctx, watch.QuickPause); err != nil {
+		if err := w.Sleep(ctx, watch.QuickInterval); err != nil {
 			return err
 		}
 		if err := w.read(); err != nil {

@@ -85,7 +85,7 @@ func AwaitCalm(ctx context.Context, m host.Machine, c *cluster.Cluster, v host.V
 	lastChange := began
 	members := ReadMembers(c, v)
 	for m.Since(lastChange) < calmTime && m.Since(began) < calmTimeout {
-		if err := m.Sleep(ctx, watch.QuickPause); err != nil {
+		if err := m.Sleep(ctx, watch.QuickInterval); err != nil {
 			return err
 		}
 		if now := ReadMembers(c, v); now.changesSince(members) > 0 {

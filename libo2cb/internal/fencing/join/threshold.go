@@ -43,7 +43,7 @@ func ProbeThresholds(ctx context.Context, m host.Machine, c *cluster.Cluster, v 
 	nodes := host.Numbers(c)
 	began := m.Now()
 	var region liveness.Region
-	for range m.Every(ctx, watch.QuickPause) {
+	for range m.Every(ctx, watch.QuickInterval) {
 		blocks, err := v.Heartbeats(slices.Max(nodes) + 1)
 		if err != nil {
 			return err

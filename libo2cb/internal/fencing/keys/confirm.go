@@ -85,7 +85,7 @@ func awaitFenced(ctx context.Context, m host.Machine, devices []string, mounting
 		})
 	}
 
-	for pause := 5 * time.Millisecond; len(pending) > 0; pause = min(2*pause, watch.QuickPause) {
+	for pause := 5 * time.Millisecond; len(pending) > 0; pause = min(2*pause, watch.QuickInterval) {
 		if err := m.Sleep(ctx, pause); err != nil {
 			return err
 		}

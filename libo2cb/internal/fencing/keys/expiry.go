@@ -154,7 +154,7 @@ func isSpared(m host.Machine, c *cluster.Cluster, node int, slotMap []int) bool 
 	}
 	// If the ping cannot be sent, the node loses its key.
 	answered := false
-	_ = m.Ping([]netip.Addr{c.Nodes[i].Address}, watch.QuickPause, func(netip.Addr) { answered = true })
+	_ = m.Ping([]netip.Addr{c.Nodes[i].Address}, watch.QuickInterval, func(netip.Addr) { answered = true })
 	return answered
 }
 

@@ -51,7 +51,7 @@ func awaitWatchdogFence(ctx context.Context, m host.Machine, c *cluster.Cluster,
 	safeUptime := f.latestStart + c.Timing.DeadTime()
 
 	logged := false
-	for range m.Every(ctx, watch.CalmPause) {
+	for range m.Every(ctx, watch.IdleInterval) {
 		uptime := m.Uptime()
 		if uptime >= safeUptime {
 			break

@@ -129,7 +129,7 @@ func (g *guard) loadCheckpoint() (last checkpoint) {
 // compare reads the heartbeats, and reports whether no node can have declared this one dead since the checkpoint.
 // applies is false if the checkpoint is from an earlier use of the disk.
 func (last checkpoint) compare(m host.Machine, c *cluster.Cluster) (stayedAlive, applies bool, err error) {
-	if len(last.Mounts) > 0 && !slices.ContainsFunc(last.Mounts, m.Lasts) {
+	if len(last.Mounts) > 0 && !slices.ContainsFunc(last.Mounts, m.StillMounted) {
 		return false, false, nil
 	}
 	var failures []error
@@ -139,7 +139,7 @@ func (last checkpoint) compare(m host.Machine, c *cluster.Cluster) (stayedAlive,
 			continue
 		}
 		read := func() ([]volume.Slot, error) { return heartbeatsOn(m, c, region.Device) }
-		blocks, err := patience.Do(context.Background(), readLimit, context.DeadlineExceeded, read)
+		blocks, err := patience.AbandonAfter(context.Background(), readLimit, context.DeadlineExceeded, read)
 		if err != nil {
 			failures = append(failures, err)
 			continue

@@ -83,7 +83,7 @@ func (g *guard) addPaths(r *record) error {
 // fails and returns. This has its own goroutine, because a daemon that hangs must not delay a fence.
 func (s *Service) updateMultipathd(ctx context.Context, id string) {
 	var accepted key
-	for range s.Every(ctx, watch.CalmPause) {
+	for range s.Every(ctx, watch.IdleInterval) {
 		s.mu.Lock()
 		disk, found := s.storage.disk(id)
 		state := s.states[id]

@@ -229,7 +229,7 @@ func (c *Command) awaitDeadTime(ctx context.Context, rest func() (until time.Tim
 			}
 			c.tell(fmt.Sprintf(format, wait.Seconds(), c.node.Name))
 		}
-		if err := c.Sleep(ctx, min(wait, watch.CalmPause)); err != nil {
+		if err := c.Sleep(ctx, min(wait, watch.IdleInterval)); err != nil {
 			return err
 		}
 	}

@@ -41,7 +41,7 @@ type deviceCheck struct {
 func (s *Service) watchDevice(ctx context.Context, p *peer) {
 	var last deviceCheck
 	var restarts restartAttempts
-	for range s.Every(ctx, watch.CalmPause) {
+	for range s.Every(ctx, watch.IdleInterval) {
 		drilled := s.drilled(p)
 		_, isFenced := s.lastFence(p)
 		s.updateState(p, func(state *peerState) {
@@ -139,7 +139,7 @@ func (s *Service) checkDevice(ctx context.Context, p *peer) (on bool, err error)
 // watchReturn waits until a node that its device has switched off writes heartbeats again. After a boot they have new
 // generations. If the node continues an old heartbeat instead, it was never off.
 func (s *Service) watchReturn(ctx context.Context, p *peer, off proof) {
-	for range s.Every(ctx, watch.QuickPause) {
+	for range s.Every(ctx, watch.QuickInterval) {
 		var back, continued bool
 		s.Look(func(v *watch.View) {
 			back = v.LastBeat(p.number).After(off.at.Add(settleTime))

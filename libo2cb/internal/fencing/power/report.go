@@ -106,7 +106,7 @@ func (s *Service) logFences(ctx context.Context) {
 		}
 	}
 
-	for range s.Every(ctx, watch.QuickPause) {
+	for range s.Every(ctx, watch.QuickInterval) {
 		s.Look(func(v *watch.View) {
 			for _, region := range v.Running {
 				for node, b := range region.Blocks {

@@ -49,7 +49,7 @@ func (w world) play(random *rand.Rand) map[[2]int]time.Duration {
 		for m := range w.nodes {
 			disks[n][m].Number = m
 		}
-		nextBeat[n], nextRead[n] = time.Duration(random.Int64N(int64(liveness.Interval))), time.Duration(random.Int64N(int64(watch.QuickPause)))
+		nextBeat[n], nextRead[n] = time.Duration(random.Int64N(int64(liveness.Interval))), time.Duration(random.Int64N(int64(watch.QuickInterval)))
 	}
 	for t := time.Duration(0); t < onset+w.length; t += tick {
 		now := epoch.Add(t)
@@ -66,7 +66,7 @@ func (w world) play(random *rand.Rand) map[[2]int]time.Duration {
 				}
 			}
 			if t >= nextRead[n] {
-				nextRead[n] = t + watch.QuickPause
+				nextRead[n] = t + watch.QuickInterval
 				if !w.stalled[n].has(t) {
 					v.Regions[region("R")].Read(n, disks[n], now, now)
 				}
@@ -185,7 +185,7 @@ func newView(me int, regions ...string) *watch.View {
 func watched(pings bool, block func(region string, second uint64) volume.Slot) (*watch.View, time.Time) {
 	v, now := newView(0, "R", "S"), time.Unix(0, 0)
 	for range 80 {
-		now = now.Add(watch.QuickPause)
+		now = now.Add(watch.QuickInterval)
 		second := uint64(now.Unix()) &^ 1
 		for id, r := range v.Regions {
 			r.Read(0, []volume.Slot{{Sequence: second, Generation: 7, DeadTime: time.Minute, Valid: true}, block(id.Name, second)}, now, now)

@@ -96,7 +96,7 @@ func (c *Command) declare(ctx context.Context, off proof, cause volume.Cause) er
 	off.note.Cause = cause
 	awaited := isAwaited(c.Machine, off.node)
 	errTimeout := errors.New("a disk does not answer; leave the node off until it does")
-	ended, err := patience.Do(ctx, watchLimit, errTimeout, func() (int, error) {
+	ended, err := patience.AbandonAfter(ctx, watchLimit, errTimeout, func() (int, error) {
 		return off.declare(ctx, c.cluster, c.tell)
 	})
 	// A start that waits for the node gets the proof only after a success. An error can mean that the node runs.
@@ -112,7 +112,7 @@ func (c *Command) declare(ctx context.Context, off proof, cause volume.Cause) er
 		off.logToKernel(c.cluster)
 		c.tell(fenceMessage(c.cluster, off.node, off.note))
 		// If the command ended at once, the service would suspect the node until it has read the ended heartbeat.
-		_ = c.Sleep(ctx, 2*watch.QuickPause)
+		_ = c.Sleep(ctx, 2*watch.QuickInterval)
 	case awaited:
 		c.tell("this node has stopped waiting for " + c.node.Name)
 	case len(host.Regions(c.cluster)) > 0:

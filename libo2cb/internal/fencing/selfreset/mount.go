@@ -91,7 +91,7 @@ func (s *Service) watchMount(ctx context.Context, m host.Mount) {
 // openMount retries until it can read the slot map of a mount. It returns nil if ctx ends first.
 func (s *Service) openMount(ctx context.Context, m host.Mount) host.Volume {
 	isFirstFailure := true
-	for range s.Every(ctx, watch.CalmPause) {
+	for range s.Every(ctx, watch.IdleInterval) {
 		v, err := s.Volume(m.Device)
 		if err == nil {
 			_, _, _, err = v.Slots(-1)
@@ -99,7 +99,7 @@ func (s *Service) openMount(ctx context.Context, m host.Mount) host.Volume {
 		if err == nil {
 			return v
 		}
-		if isFirstFailure && s.Lasts(m) {
+		if isFirstFailure && s.StillMounted(m) {
 			s.log.Warnf("cannot watch the slot map of %s: %v", m.Device, lsm.Explain(err))
 		}
 		isFirstFailure = false
@@ -109,7 +109,7 @@ func (s *Service) openMount(ctx context.Context, m host.Mount) host.Volume {
 
 // readSlotMap returns the nodes in a volume's slot map, and this node's journal. ok is false after an error or an unmount.
 func (w *mountWatch) readSlotMap(v host.Volume) (nodes []int, j journal, ok bool) {
-	if !w.Lasts(w.mount) {
+	if !w.StillMounted(w.mount) {
 		return nil, journal{}, false
 	}
 	nodes, slot, generation, err := v.Slots(w.me)
@@ -133,7 +133,7 @@ func (w *mountWatch) confirmReplay() bool {
 		return false
 	}
 	// This check has to come after the reading. If the mount still lasts now, no unmount has freed the slot before.
-	return w.Lasts(w.mount)
+	return w.StillMounted(w.mount)
 }
 
 // replayEvidence returns the evidence for a replayed journal.
@@ -141,7 +141,7 @@ func (w *mountWatch) replayEvidence(ctx context.Context) string {
 	// If this node has lost its keys too, it has done no damage. After KeyRemoved, "o2cb_ctl why" advises no repair.
 	// The time limit keeps a hanging disk from delaying the reset.
 	lockedOut := func() (string, error) { return keys.LockedOut(w.Machine, w.mount.Device), nil }
-	if disk, _ := patience.Do(ctx, keyLimit, context.DeadlineExceeded, lockedOut); disk != "" {
+	if disk, _ := patience.AbandonAfter(ctx, keyLimit, context.DeadlineExceeded, lockedOut); disk != "" {
 		return logtext.KeyRemoved.With(disk)
 	}
 	return logtext.JournalReplayed.With(w.mount.Device)

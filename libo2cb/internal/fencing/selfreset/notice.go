@@ -42,7 +42,7 @@ const (
 	// maxValues is the number of values in one packet.
 	maxValues = 128
 	// noticeRepeats is how many notices span a second.
-	noticeRepeats = 1 + int(time.Second/watch.QuickPause)
+	noticeRepeats = 1 + int(time.Second/watch.QuickInterval)
 )
 
 // NotifyRevoked tells a node for a second that it has lost some keys because a heartbeat has expired. If its disk hangs,
@@ -66,7 +66,7 @@ func nodeWithNumber(c *cluster.Cluster, number int) cluster.Node {
 func repeatNotices(ctx context.Context, m host.Machine, c *cluster.Cluster, to cluster.Node, values []uint64) {
 	for i := range noticeRepeats {
 		if i > 0 {
-			_ = m.Sleep(ctx, watch.QuickPause) // after a cancellation the rest is sent at once
+			_ = m.Sleep(ctx, watch.QuickInterval) // after a cancellation the rest is sent at once
 		}
 		sendNotices(m, c, to, values)
 	}
@@ -155,6 +155,6 @@ func (s *Service) noticed(sender int) {
 // late, or a disk has loaded an older list of keys. The time limit keeps a hanging disk from delaying the reset.
 func (s *Service) stillWrites() bool {
 	accepts := func() (bool, error) { return s.keys.AcceptsWrites(), nil }
-	writes, _ := patience.Do(context.Background(), keyLimit, context.DeadlineExceeded, accepts)
+	writes, _ := patience.AbandonAfter(context.Background(), keyLimit, context.DeadlineExceeded, accepts)
 	return writes
 }

@@ -32,9 +32,9 @@ const (
 func (s *Service) dropJournals(ctx context.Context, m host.Mount, me int) {
 	v := s.openMount(ctx, m) // nil only if ctx has ended, and then the loop does not run
 	failures := 0
-	for range s.Every(ctx, watch.CalmPause) {
+	for range s.Every(ctx, watch.IdleInterval) {
 		// After an unmount, the device may be about to be removed. That fails while the device is open.
-		if !s.Lasts(m) {
+		if !s.StillMounted(m) {
 			continue
 		}
 		err := v.DropJournals(me)

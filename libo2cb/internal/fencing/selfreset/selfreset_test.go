@@ -51,7 +51,7 @@ type scriptedVolume struct {
 }
 
 func (s *scripted) Sleep(ctx context.Context, d time.Duration) error { return patience.Sleep(ctx, d) }
-func (s *scripted) Lasts(host.Mount) bool                            { return !s.unmounted.Load() }
+func (s *scripted) StillMounted(host.Mount) bool                     { return !s.unmounted.Load() }
 func (s *scripted) Volume(string) (host.Volume, error)               { return scriptedVolume{scripted: s}, nil }
 func (s *scripted) Below(string) ([]host.Disk, error)                { return nil, nil }
 func (s *scripted) Mounts() []host.Mount                             { return nil }

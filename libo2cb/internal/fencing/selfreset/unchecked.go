@@ -63,7 +63,7 @@ func (s *Service) markUnchecked() {
 		return
 	}
 	mark := func() (struct{}, error) { return struct{}{}, reset.UncheckedAt(s.Root).Mark(lastChecks) }
-	if _, err := patience.Do(context.Background(), markLimit, context.DeadlineExceeded, mark); err != nil {
+	if _, err := patience.AbandonAfter(context.Background(), markLimit, context.DeadlineExceeded, mark); err != nil {
 		s.log.Warnf("o2cb_ctl status may not report that the volumes need a check: %v", err)
 	}
 }
@@ -85,7 +85,7 @@ func (s *Service) writableVolume(m host.Mount, known *volume.Volume) *volume.Vol
 		}
 		return v.Superblock(), nil
 	}
-	super, err := patience.Do(context.Background(), keyLimit, context.DeadlineExceeded, ask)
+	super, err := patience.AbandonAfter(context.Background(), keyLimit, context.DeadlineExceeded, ask)
 	if err == nil {
 		return super
 	}

@@ -23,10 +23,10 @@ import (
 // this node either. The rules of fencing then wait, and do not take the other nodes for dead.
 
 const (
-	// CalmPause is the usual time between two readings of a region.
-	CalmPause = time.Second
-	// QuickPause is that time while a fence may be near. It is also the time between two pings.
-	QuickPause = 250 * time.Millisecond
+	// IdleInterval is the usual time between two readings of a region.
+	IdleInterval = time.Second
+	// QuickInterval is that time while a fence may be near. It is also the time between two pings.
+	QuickInterval = 250 * time.Millisecond
 	// ReplyTime is how late the answer to a ping may come.
 	ReplyTime = 2 * time.Second
 )
@@ -113,7 +113,7 @@ func (w *Watcher) Include(caller string, devices []string) {
 	w.updateReaders()
 }
 
-// Hurry sets whether the regions are read at every QuickPause even if no node is late.
+// Hurry sets whether the regions are read at every QuickInterval even if no node is late.
 func (w *Watcher) Hurry(hurry bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -216,16 +216,16 @@ func (w *Watcher) nextPause() time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.pings > 0 || w.hurry || len(w.view.missing(2)) > 0 {
-		return QuickPause
+		return QuickInterval
 	}
-	return CalmPause
+	return IdleInterval
 }
 
 // Ping pings the other nodes until ctx ends.
 func (w *Watcher) Ping(ctx context.Context) {
 	w.addPings(1)
 	defer w.addPings(-1)
-	for range w.Every(ctx, QuickPause) {
+	for range w.Every(ctx, QuickInterval) {
 		now := w.Now()
 		numbers := map[netip.Addr]int{}
 		for _, n := range w.Online().Nodes {

@@ -321,7 +321,7 @@ func TestPauseBetweenReadings(t *testing.T) {
 			time.Sleep(tt.second*time.Second + 900*time.Millisecond)
 			w.Look(func(v *View) {
 				age := time.Since(v.Regions[c.Regions[0]].Ended)
-				if (age <= QuickPause) != tt.fast {
+				if (age <= QuickInterval) != tt.fast {
 					t.Errorf("%s: the last reading is %v old", name, age)
 				}
 				if !v.Answered[me].IsZero() || v.Answered[other].IsZero() == tt.pings {

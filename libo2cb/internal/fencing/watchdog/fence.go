@@ -128,7 +128,7 @@ func (s *Service) fence(ctx context.Context, c *cluster.Cluster, r power.Reset) 
 	s.mu.Unlock()
 
 	// The next attempt waits until the Watcher has read the result of this one.
-	_ = s.Sleep(ctx, watch.CalmPause)
+	_ = s.Sleep(ctx, watch.IdleInterval)
 
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -133,7 +133,7 @@ func (l *loop) round() (pause time.Duration, done bool) {
 	case leaving && l.softdog.mayExit():
 		return 0, true
 	case !leaving && !enabled:
-		return watch.CalmPause, false
+		return watch.IdleInterval, false
 	}
 	return roundPause, false
 }

@@ -278,7 +278,7 @@ func (env *Env) SuggestInit(err error) error {
 // ReadUntil opens a source and reads all of it, unless ctx ends first: a pipe may never deliver anything. The
 // abandoned read then continues in the background.
 func ReadUntil(ctx context.Context, open func() (io.ReadCloser, error)) ([]byte, error) {
-	return patience.Until(ctx, func() ([]byte, error) {
+	return patience.AbandonOnCancel(ctx, func() ([]byte, error) {
 		in, err := open()
 		if err != nil {
 			return nil, err

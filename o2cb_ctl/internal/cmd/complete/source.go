@@ -278,7 +278,7 @@ func operandSource(word, help string, operands []string, flags *pflag.FlagSet) s
 // withTimeLimit returns a source that calls read. It offers nothing if read takes longer than completionTime.
 func withTimeLimit(read func() []cobra.Completion) source {
 	return func(inventory) []cobra.Completion {
-		list, _ := patience.Do(context.Background(), completionTime, context.DeadlineExceeded,
+		list, _ := patience.AbandonAfter(context.Background(), completionTime, context.DeadlineExceeded,
 			func() ([]cobra.Completion, error) { return read(), nil })
 		return list
 	}

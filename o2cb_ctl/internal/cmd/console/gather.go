@@ -89,9 +89,9 @@ func look(ctx context.Context, env *front.Env, sizes *sizes) state {
 	for _, mount := range status.Mounts {
 		s.volumes = append(s.volumes, line{mount.Target, mount.Source, sizes.of(mount.Target)})
 	}
-	s.groups = lookAtGroups(env)
+	s.groups = inspectGroups(env)
 	if locks, err := m.Locks(ctx); err == nil {
-		s.locks, s.clinitLocks = lookAtLocks(locks)
+		s.locks, s.clinitLocks = inspectLocks(locks)
 	}
 	return s
 }
@@ -108,7 +108,7 @@ func network(n libo2cb.NodeStatus) string {
 	return "not connected"
 }
 
-func lookAtGroups(env *front.Env) []line {
+func inspectGroups(env *front.Env) []line {
 	report, err := clinit.ReadReport(clinit.Config{Dir: env.Path(clinit.DefaultDir)})
 	if errors.Is(err, clinit.ErrNoDaemon) {
 		return nil
@@ -127,8 +127,8 @@ func lookAtGroups(env *front.Env) []line {
 	return groups
 }
 
-// lookAtLocks returns a row for each lock, with those of clinit in a separate list.
-func lookAtLocks(report libo2cb.LockReport) (locks, clinitLocks []line) {
+// inspectLocks returns a row for each lock, with those of clinit in a separate list.
+func inspectLocks(report libo2cb.LockReport) (locks, clinitLocks []line) {
 	for _, domain := range report.Plain().Domains {
 		list := &locks
 		if domain.Name == owner.DomainName {

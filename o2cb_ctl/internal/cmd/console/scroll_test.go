@@ -44,7 +44,7 @@ func TestEveryLineCanBeReached(t *testing.T) {
 
 func TestLocksOfClinit(t *testing.T) {
 	m, _ := shown(t)
-	m.now.locks, m.now.clinitLocks = lookAtLocks(libo2cb.LockReport{Domains: []usage.LockDomain{
+	m.now.locks, m.now.clinitLocks = inspectLocks(libo2cb.LockReport{Domains: []usage.LockDomain{
 		{Name: "clinit", Resources: []usage.LockResource{{Name: "g.web"}}},
 		{Name: "clinit2", Resources: []usage.LockResource{{Name: "nightly"}}},
 	}})

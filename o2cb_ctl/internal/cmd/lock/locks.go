@@ -116,7 +116,7 @@ func findFaults(ctx context.Context, system libo2cb.Options, domain string) []lo
 	system.SkipLocks = true
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel() // a status that has timed out would go on reading mount tables
-	status, err := patience.Do(ctx, statusTimeout, os.ErrDeadlineExceeded, func() (libo2cb.Status, error) {
+	status, err := patience.AbandonAfter(ctx, statusTimeout, os.ErrDeadlineExceeded, func() (libo2cb.Status, error) {
 		return libo2cb.New(system).Status(ctx)
 	})
 	if err != nil {

@@ -42,7 +42,7 @@ func passOn(ctx context.Context, out io.Writer, root, domain string) error {
 		return err
 	}
 	list := func(find func(string) ([]string, error)) ([]string, error) {
-		return patience.Until(ctx, func() ([]string, error) { return find(filepath.Join(mount, domain)) })
+		return patience.AbandonOnCancel(ctx, func() ([]string, error) { return find(filepath.Join(mount, domain)) })
 	}
 	var refused []string
 	leases, err := list(dlmfs.TaggedLeases)

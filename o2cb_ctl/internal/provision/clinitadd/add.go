@@ -99,7 +99,7 @@ func (a *addition) look(ctx context.Context) (found provision.Problems, err erro
 	if a.canPredictData() {
 		question.Data = strings.Join(a.lines, "\n")
 	}
-	err = a.lookAtNext(ctx, func(n string) machine.Service {
+	err = a.inspectNext(ctx, func(n string) machine.Service {
 		if !a.allows(n) {
 			return machine.Service{Units: question.Units, New: question.New}
 		}
@@ -473,7 +473,7 @@ func waitingFor(g clinit.GroupReport) string {
 // current returns the group as its node sees it now, and that node.
 func (a *addition) current(ctx context.Context) (g clinit.GroupReport, at string, err error) {
 	err = a.Each(a.all, func(n string) (err error) {
-		a.tables[n].Report, err = provision.Call(ctx, a.Session, n, machine.StepLookAtDaemon, struct{}{})
+		a.tables[n].Report, err = provision.Call(ctx, a.Session, n, machine.StepInspectDaemon, struct{}{})
 		return err
 	})
 	g, at = a.state()
@@ -499,7 +499,7 @@ func (a *addition) review(ctx context.Context) error {
 	if !isRunning || g.Health() == clinit.Down || unchecked {
 		return groupError{fmt.Errorf("group %s is %s: %s", a.group, g.Where(), strings.Join(g.Why(), "; "))}
 	}
-	storage, err := provision.Call(ctx, a.Session, at, machine.StepLookAtStorage, a.group)
+	storage, err := provision.Call(ctx, a.Session, at, machine.StepInspectStorage, a.group)
 	if err != nil {
 		return err
 	}

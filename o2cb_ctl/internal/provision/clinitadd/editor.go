@@ -74,15 +74,15 @@ func newEditor(s *provision.Session, root, group string) *editor {
 
 // withTables logs in on all nodes, reads their tables, and calls do if nothing is in the way.
 func (e *editor) withTables(ctx context.Context, do func(*editor) error) error {
-	if err := e.Refuse(e.lookAtTables(ctx)); err != nil {
+	if err := e.Refuse(e.inspectTables(ctx)); err != nil {
 		return err
 	}
 	return do(e)
 }
 
-// lookAtTables logs in on all nodes and fills e.tables. It returns a problem for each node that cannot take part in
+// inspectTables logs in on all nodes and fills e.tables. It returns a problem for each node that cannot take part in
 // an edit.
-func (e *editor) lookAtTables(ctx context.Context) (provision.Problems, error) {
+func (e *editor) inspectTables(ctx context.Context) (provision.Problems, error) {
 	found, err := e.Login(ctx)
 	if err != nil || len(found) > 0 {
 		for i, p := range found {
@@ -93,7 +93,7 @@ func (e *editor) lookAtTables(ctx context.Context) (provision.Problems, error) {
 	for _, n := range e.all {
 		e.tables[n] = new(table)
 	}
-	err = e.Each(e.all, func(n string) error { return e.lookAtTable(ctx, n) })
+	err = e.Each(e.all, func(n string) error { return e.inspectTable(ctx, n) })
 	if err != nil {
 		return nil, err
 	}
@@ -110,19 +110,19 @@ func (e *editor) lookAtTables(ctx context.Context) (provision.Problems, error) {
 	return found, nil
 }
 
-// lookAtTable reads the state of clinit on one node into e.tables.
-func (e *editor) lookAtTable(ctx context.Context, n string) error {
+// inspectTable reads the state of clinit on one node into e.tables.
+func (e *editor) inspectTable(ctx context.Context, n string) error {
 	t := e.tables[n]
 	facts, err := provision.Call(ctx, e.Session, n, machine.StepLook, machine.Question{})
 	if err != nil {
 		return err
 	}
 	t.online = facts.Online
-	t.Clinit, err = provision.Call(ctx, e.Session, n, machine.StepLookAtClinit, struct{}{})
+	t.Clinit, err = provision.Call(ctx, e.Session, n, machine.StepInspectClinit, struct{}{})
 	if err != nil {
 		return err
 	}
-	t.Report, err = provision.Call(ctx, e.Session, n, machine.StepLookAtDaemon, struct{}{})
+	t.Report, err = provision.Call(ctx, e.Session, n, machine.StepInspectDaemon, struct{}{})
 	return err
 }
 
@@ -169,11 +169,11 @@ func (e *editor) write(ctx context.Context, start bool) error {
 	return provision.Do(ctx, e.Session, e.all, machine.StepUseTable, machine.Clinit{Enabled: start, Running: start})
 }
 
-// lookAtNext has each node check its next table, and answer a question about the service.
-func (e *editor) lookAtNext(ctx context.Context, question func(string) machine.Service) error {
+// inspectNext has each node check its next table, and answer a question about the service.
+func (e *editor) inspectNext(ctx context.Context, question func(string) machine.Service) error {
 	return e.Each(e.all, func(n string) (err error) {
 		t := e.tables[n]
-		if t.facts, err = provision.Call(ctx, e.Session, n, machine.StepLookAtService, question(n)); err == nil {
+		if t.facts, err = provision.Call(ctx, e.Session, n, machine.StepInspectService, question(n)); err == nil {
 			t.check, err = provision.Call(ctx, e.Session, n, machine.StepCheckTable, t.next)
 		}
 		return err

@@ -25,14 +25,14 @@ func Remove(ctx context.Context, o provision.Options, manager *libo2cb.Manager, 
 }
 
 func (e *editor) removeService(ctx context.Context) error {
-	if err := e.Refuse(e.lookAtRemoval(ctx)); err != nil {
+	if err := e.Refuse(e.inspectRemoval(ctx)); err != nil {
 		return err
 	}
 	result := e.group + " is removed. Its files stay: if they are on a shared volume, never start it on two nodes"
 	return e.Change(ctx, e.removalSteps(), func() (string, error) { return result, e.remove(ctx) })
 }
 
-// tableHasGroup reports whether a node's table has lines of the group. lookAtRemoval must have set t.next.
+// tableHasGroup reports whether a node's table has lines of the group. inspectRemoval must have set t.next.
 func (e *editor) tableHasGroup(t *table) bool { return t.next.Table != t.Table }
 
 // daemonKnowsGroup reports whether a node's daemon has the group in its status.
@@ -50,9 +50,9 @@ func (e *editor) removedUnits() (all []string) {
 	return slices.Compact(all)
 }
 
-// lookAtRemoval computes the next table of each node, and returns the problems that prevent the removal. It fails if
+// inspectRemoval computes the next table of each node, and returns the problems that prevent the removal. It fails if
 // no node has the group.
-func (e *editor) lookAtRemoval(ctx context.Context) (found provision.Problems, err error) {
+func (e *editor) inspectRemoval(ctx context.Context) (found provision.Problems, err error) {
 	for _, n := range e.all {
 		t := e.tables[n]
 		t.next.Access = t.Access
@@ -86,7 +86,7 @@ func (e *editor) lookAtRemoval(ctx context.Context) (found provision.Problems, e
 	if len(found) > 0 {
 		return found, nil
 	}
-	err = e.lookAtNext(ctx, func(string) machine.Service { return machine.Service{Units: e.removedUnits()} })
+	err = e.inspectNext(ctx, func(string) machine.Service { return machine.Service{Units: e.removedUnits()} })
 	for _, n := range e.where(func(t *table) bool { return slices.Contains(t.check.Left, e.group) }) {
 		found.Add(n, "group "+e.group+" runs there without clinit, so it cannot be stopped", "type there: clform")
 	}

@@ -61,7 +61,7 @@ func TestSetFencing(t *testing.T) {
 	f.write("/etc/default/o2cb", "O2CB_ENABLED=true\n")
 	f.must(f.SetFencing(t.Context(), Fencing{IfDeclaredDead: "warn", FenceAfter: "never", Watchdog: "7"}))
 	f.must(f.SetFencing(t.Context(), Fencing{Storage: true}))
-	if got := fence.Status(f.root); !got.StorageFencing || got.IfDeclaredDead != "warn" || got.FenceAfter != "never" || LookAtWatchdog(f.root).Timeout != 7 {
+	if got := fence.Status(f.root); !got.StorageFencing || got.IfDeclaredDead != "warn" || got.FenceAfter != "never" || InspectWatchdog(f.root).Timeout != 7 {
 		t.Errorf("the settings are %s", f.read("/etc/default/o2cb"))
 	}
 }

@@ -35,9 +35,9 @@ type MountPoint struct {
 	Fstab, FstabType string
 }
 
-// lookAtMountPoint describes a folder and its line in fstab. If there is no line yet, it also checks that fstab can
+// inspectMountPoint describes a folder and its line in fstab. If there is no line yet, it also checks that fstab can
 // be written.
-func (m *Machine) lookAtMountPoint(path string) (MountPoint, error) {
+func (m *Machine) inspectMountPoint(path string) (MountPoint, error) {
 	p := MountPoint{Real: m.real(path), NoSystemd: !m.hasSystemd()}
 	mount, err := m.topMount(path)
 	if err != nil {

@@ -25,7 +25,7 @@ const probeSize = 4096
 // WriteProbe writes a text to the disk, and returns the old content of the block for Restore. It refuses a disk that is in
 // use.
 func (m *Machine) WriteProbe(ctx context.Context, probe Probe) (before []byte, err error) {
-	d, err := m.lookAtUnused(ctx, probe.Disk)
+	d, err := m.inspectUnused(ctx, probe.Disk)
 	if err != nil {
 		return nil, err
 	}

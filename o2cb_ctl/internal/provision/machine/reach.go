@@ -19,7 +19,7 @@ import (
 // This file tests from another node whether the addresses of a service can be reached.
 
 // StepTryAddresses calls TryAddresses.
-var StepTryAddresses = answer("try-addresses", (*Machine).TryAddresses)
+var StepTryAddresses = query("try-addresses", (*Machine).TryAddresses)
 
 // ServiceAddresses names the addresses of a service that runs on another node.
 type ServiceAddresses struct {

@@ -43,7 +43,7 @@ type Service struct {
 	Data      string   `json:",omitempty"` // the lines of the group, if its local data is to be found
 }
 
-// ServiceFacts is the answer of LookAtService.
+// ServiceFacts is the answer of InspectService.
 type ServiceFacts struct {
 	Units       []Unit
 	Interfaces  []string // for each address, such as "192.0.2.80/24 on eth0"
@@ -55,9 +55,9 @@ type ServiceFacts struct {
 	LocalData   []string         `json:",omitempty"` // the folders on local disks in which the group would keep data
 }
 
-// LookAtService describes the units and the addresses of a service on this machine, runs its tests, and returns the
+// InspectService describes the units and the addresses of a service on this machine, runs its tests, and returns the
 // obstacles.
-func (m *Machine) LookAtService(ctx context.Context, s Service) (f ServiceFacts, err error) {
+func (m *Machine) InspectService(ctx context.Context, s Service) (f ServiceFacts, err error) {
 	for _, note := range m.untrusted(ctx) {
 		f.Obstacles = append(f.Obstacles, clinit.Obstacle{What: note.Found, Fix: note.Fix})
 	}
@@ -66,11 +66,11 @@ func (m *Machine) LookAtService(ctx context.Context, s Service) (f ServiceFacts,
 		f.NoHeartbeat = len(c.Regions) == 0
 	}
 	for _, name := range s.Units {
-		u, err := m.lookAtUnit(ctx, name)
+		u, err := m.inspectUnit(ctx, name)
 		if err != nil {
 			return f, err
 		}
-		m.lookAtAccount(ctx, &u)
+		m.inspectAccount(ctx, &u)
 		f.Units = append(f.Units, u)
 	}
 	for _, text := range s.Addresses {
@@ -99,7 +99,7 @@ func (m *Machine) LookAtService(ctx context.Context, s Service) (f ServiceFacts,
 		}
 	}
 	if pacemaker.HasRun(m.root) {
-		u, _ := m.lookAtUnit(ctx, "pacemaker.service") // only for a warning
+		u, _ := m.inspectUnit(ctx, "pacemaker.service") // only for a warning
 		f.Pacemaker = len(u.Enabled)+len(u.Active) > 0
 	}
 	if data, _ := cltab.Parse(build.TableFile, s.Data); len(data.Cluster) > 0 {
@@ -223,8 +223,8 @@ func (m *Machine) SetLevel(ctx context.Context, l Level) (failure string, err er
 	return cmp.Or(failure, fmt.Sprintf("group %s is %s: %s", l.Group, g.Where(), strings.Join(g.Why(), "; "))), nil
 }
 
-// LookAtDaemon returns the daemon's status, or nil if none runs.
-func (m *Machine) LookAtDaemon(context.Context, struct{}) (*clinit.Report, error) {
+// InspectDaemon returns the daemon's status, or nil if none runs.
+func (m *Machine) InspectDaemon(context.Context, struct{}) (*clinit.Report, error) {
 	return m.report(), nil
 }
 

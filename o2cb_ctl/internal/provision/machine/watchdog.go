@@ -45,9 +45,9 @@ type WatchdogDisk struct {
 	ServedHere  bool         // one of Servers is this machine
 }
 
-// LookAtWatchdog returns the state of watchdog fencing without reading any disk. It takes the disks in use from the
+// InspectWatchdog returns the state of watchdog fencing without reading any disk. It takes the disks in use from the
 // report of the service o2cb-fence, which repeats all checks while it runs.
-func LookAtWatchdog(root string) *Watchdog {
+func InspectWatchdog(root string) *Watchdog {
 	report, w := fence.Status(root), &Watchdog{NoSoftdog: lacksSoftdog(root)}
 	if report.Watchdog != nil {
 		w.Timeout = report.Watchdog.Timeout

@@ -21,10 +21,10 @@ import (
 const domain = "clinit"
 
 // nodes are those of a cluster that is only a directory, each with a disk of its own.
-func nodes(t *testing.T, count int) (*dlmtest.Cluster, []*Wishes) {
+func nodes(t *testing.T, count int) (*dlmtest.Cluster, []*Store) {
 	t.Helper()
 	c := dlmtest.New(t.TempDir())
-	var all []*Wishes
+	var all []*Store
 	for i := range count {
 		d, err := libo2dlm.Join(t.Context(), domain, c.Options())
 		if err != nil {
@@ -35,19 +35,19 @@ func nodes(t *testing.T, count int) (*dlmtest.Cluster, []*Wishes) {
 				t.Error(err)
 			}
 		})
-		all = append(all, &Wishes{Domain: d, Dir: t.TempDir(), Node: uint8(i)})
+		all = append(all, &Store{Domain: d, Dir: t.TempDir(), Node: uint8(i)})
 	}
 	return c, all
 }
 
-func (w *Wishes) expect(t *testing.T, level string) {
+func (s *Store) expect(t *testing.T, level string) {
 	t.Helper()
-	if got, err := w.Look(t.Context(), "web"); got.Level != level || err != nil {
-		t.Errorf("node %d sees %+v, %v; want %q", w.Node, got, err, level)
+	if got, err := s.Look(t.Context(), "web"); got.Level != level || err != nil {
+		t.Errorf("node %d sees %+v, %v; want %q", s.Node, got, err, level)
 	}
 }
 
-// lose has the nodes lose the wish that they share. A request that has just ended may still hold it.
+// lose has the nodes lose the state that they share. A request that has just ended may still hold it.
 func lose(t *testing.T, c *dlmtest.Cluster) {
 	t.Helper()
 	err := c.LoseValue(domain, "w.web")
@@ -60,13 +60,13 @@ func lose(t *testing.T, c *dlmtest.Cluster) {
 }
 
 // follow has a node look again and again, as each does, until the returned function is called.
-func (w *Wishes) follow(t *testing.T) func() {
+func (s *Store) follow(t *testing.T) func() {
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		for ctx.Err() == nil {
-			if _, err := w.Look(ctx, "web"); err != nil && ctx.Err() == nil {
+			if _, err := s.Look(ctx, "web"); err != nil && ctx.Err() == nil {
 				t.Error(err)
 			}
 			time.Sleep(time.Millisecond)
@@ -75,7 +75,7 @@ func (w *Wishes) follow(t *testing.T) func() {
 	return func() { cancel(); <-done }
 }
 
-// TestSet: a wish counts everywhere, and Set says whether a second node has it.
+// TestSet: a state counts everywhere, and Set says whether a second node has it.
 func TestSet(t *testing.T) {
 	t.Parallel()
 	_, all := nodes(t, 2)
@@ -109,7 +109,7 @@ func TestSet(t *testing.T) {
 	}
 }
 
-// TestLost: a wish outlives all memory, and a wish that nobody was told to count does not come
+// TestLost: a state outlives all memory, and a state that nobody was told to count does not come
 // back over a later one.
 func TestLost(t *testing.T) {
 	c, all := nodes(t, 3)
@@ -123,8 +123,8 @@ func TestLost(t *testing.T) {
 	all[1].expect(t, "run")
 	all[2].expect(t, "run")
 
-	// Node 0 makes a wish and dies before anybody sees it. Then it comes back.
-	if _, err := all[0].write(t.Context(), "web", uint64(time.Now().UnixMicro()), func(w *Wish) { w.Level = "late" }); err != nil {
+	// Node 0 sets a state and dies before anybody sees it. Then it comes back.
+	if _, err := all[0].write(t.Context(), "web", uint64(time.Now().UnixMicro()), func(state *DesiredState) { state.Level = "late" }); err != nil {
 		t.Fatal(err)
 	}
 	lose(t, c)
@@ -133,10 +133,10 @@ func TestLost(t *testing.T) {
 	all[2].expect(t, "run")
 }
 
-// TestOnly: where nobody knows anything else, a wish comes back that was not told to count.
+// TestOnly: where nobody knows anything else, a state comes back that was not told to count.
 func TestOnly(t *testing.T) {
 	c, all := nodes(t, 2)
-	if _, err := all[0].write(t.Context(), "web", uint64(time.Now().UnixMicro()), func(w *Wish) { w.Level = "only" }); err != nil {
+	if _, err := all[0].write(t.Context(), "web", uint64(time.Now().UnixMicro()), func(state *DesiredState) { state.Level = "only" }); err != nil {
 		t.Fatal(err)
 	}
 	lose(t, c)
@@ -144,7 +144,7 @@ func TestOnly(t *testing.T) {
 	all[1].expect(t, "only")
 }
 
-// TestAnyOrder: whatever is wished, looked at and lost in whatever order, a wish of which
+// TestAnyOrder: whatever is set, looked at and lost in whatever order, a state of which
 // somebody was told that it counts is never followed by an older one.
 func TestAnyOrder(t *testing.T) {
 	random := rand.New(rand.NewPCG(5, 6))
@@ -154,7 +154,7 @@ func TestAnyOrder(t *testing.T) {
 		n := all[random.IntN(len(all))]
 		switch random.IntN(5) {
 		case 0:
-			if _, err := n.write(t.Context(), "web", uint64(time.Now().UnixMicro()), func(w *Wish) { w.Level = fmt.Sprint("level", step) }); err != nil {
+			if _, err := n.write(t.Context(), "web", uint64(time.Now().UnixMicro()), func(state *DesiredState) { state.Level = fmt.Sprint("level", step) }); err != nil {
 				t.Fatal(err)
 			}
 		case 1:
@@ -180,8 +180,8 @@ func TestAnyOrder(t *testing.T) {
 	}
 }
 
-// restarted returns the wishes of a node after a reboot: its disk is the same, its memory is not.
-func (w *Wishes) restarted() *Wishes { return &Wishes{Domain: w.Domain, Dir: w.Dir, Node: w.Node} }
+// restarted returns the states of a node after a reboot: its disk is the same, its memory is not.
+func (s *Store) restarted() *Store { return &Store{Domain: s.Domain, Dir: s.Dir, Node: s.Node} }
 
 // TestAlone: what was typed on a node while all others were off applies after its reboot, from the
 // first look.
@@ -220,7 +220,7 @@ func TestReturns(t *testing.T) {
 	}
 	lose(t, c)
 	all[1].expect(t, "run")
-	for _, n := range []*Wishes{all[0].restarted(), all[1]} {
+	for _, n := range []*Store{all[0].restarted(), all[1]} {
 		n.expect(t, "stop")
 	}
 }
@@ -247,7 +247,7 @@ func TestProposed(t *testing.T) {
 	}
 }
 
-// TestFullDisk: a node that cannot store a wish follows it, says so, and does not tell the others that
+// TestFullDisk: a node that cannot store a state follows it, says so, and does not tell the others that
 // it has a copy.
 func TestFullDisk(t *testing.T) {
 	t.Parallel()
