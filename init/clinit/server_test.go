@@ -14,6 +14,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/board"
 	"github.com/o2cb-go/o2cb/init/clinit/owner"
+	"github.com/o2cb-go/o2cb/internal/sys/smallfile"
 	"github.com/o2cb-go/o2cb/libo2dlm"
 )
 
@@ -110,7 +111,7 @@ func TestWaitLooksThere(t *testing.T) {
 	text, err := os.ReadFile(filepath.Join(shared, "pid"))
 	do(t, err)
 	touch(t, shared, "die")
-	eventually(t, "the process has ended", func() bool { return !exists("/proc/" + strings.TrimSpace(string(text))) })
+	eventually(t, "the process has ended", func() bool { return !smallfile.Exists("/proc/" + strings.TrimSpace(string(text))) })
 	all[1].tell("web", "run", Failed)
 }
 

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/o2cb-go/o2cb/init/clinit/internal/member"
+	"github.com/o2cb-go/o2cb/internal/sys/smallfile"
 )
 
 // TestOnlyComments: daemons without any group are healthy, before the first service and after the last one.
@@ -90,7 +91,7 @@ func TestSingleMachine(t *testing.T) {
 	r := newRig(t, "db:fs:run,:wait:mount -t ext4 /dev/sdc1 /srv\ndb:a:run,:respawn:sleep 1000\nidle:a:run,:once:true\n")
 	r.start()
 	r.tell("idle", "run", Done)
-	if report, err := ReadReport(r.config); err != nil || len(report.Warnings) > 0 != exists(member.ClusterFile) {
+	if report, err := ReadReport(r.config); err != nil || len(report.Warnings) > 0 != smallfile.Exists(member.ClusterFile) {
 		t.Errorf("%v, %v", report.Warnings, err)
 	}
 }

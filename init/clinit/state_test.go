@@ -7,6 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/o2cb-go/o2cb/internal/sys/smallfile"
 )
 
 // blockSaves makes each save of the state fail.
@@ -31,7 +33,7 @@ func TestUnsavedStart(t *testing.T) {
 		t.Errorf("End returns %v, want ErrStuck", err)
 	}
 	r.start()
-	if exists("/proc/" + r.file("pid")) {
+	if smallfile.Exists("/proc/" + r.file("pid")) {
 		t.Error("the unrecorded process still runs")
 	}
 	r.stop(ErrHalting)

@@ -164,7 +164,7 @@ func (p *Package) watchCommitter(ctx context.Context, s *settings.Settings, stop
 		var failures errorlog.Filter
 		pause := 0 // the rounds until the next attempt, for a committer that keeps failing
 		for patience.Sleep(ctx, time.Second) == nil {
-			maintenance := exists(p.run("maintenance"))
+			maintenance := smallfile.Exists(p.run("maintenance"))
 			if maintenance || p.clientsWait() == nil {
 				waited.Store(0)
 			} else {

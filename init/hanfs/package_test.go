@@ -11,6 +11,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/hanfs/internal/exports"
 	"github.com/o2cb-go/o2cb/init/hanfs/internal/settings"
+	"github.com/o2cb-go/o2cb/internal/sys/smallfile"
 )
 
 // fixture is a package below a temporary root, with all that it prints.
@@ -95,7 +96,7 @@ func TestStopBeforeNamespace(t *testing.T) {
 	s, _ := f.configure("EXPORT=/srv/a *\nNAMESPACE=yes")
 	f.write(f.run("settings"), s.Text)
 	f.write(f.shared(".serving"), "other\n")
-	if err := f.Stop(); err != nil || exists(f.run("")) || !exists(f.shared(".serving")) {
+	if err := f.Stop(); err != nil || smallfile.Exists(f.run("")) || !smallfile.Exists(f.shared(".serving")) {
 		t.Errorf("the stop has left the package, or has stopped the other one: %v", err)
 	}
 }

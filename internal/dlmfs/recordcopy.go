@@ -165,8 +165,4 @@ func removeCopy(path string) {
 	}
 }
 
-func sinceBoot() time.Duration {
-	var now unix.Timespec
-	_ = unix.ClockGettime(linux.CLOCK_BOOTTIME, &now) // it fails only for an unknown clock
-	return time.Duration(now.Nano())
-}
+func sinceBoot() time.Duration { return linux.Clock(linux.CLOCK_BOOTTIME) }

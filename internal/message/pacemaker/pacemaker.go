@@ -6,11 +6,11 @@ package pacemaker
 
 import (
 	"errors"
-	"os"
 	"path/filepath"
 
 	"github.com/o2cb-go/o2cb/internal/sys/lazy"
 	"github.com/o2cb-go/o2cb/internal/sys/shellword"
+	"github.com/o2cb-go/o2cb/internal/sys/smallfile"
 )
 
 // ConvertVolume says how to change a volume of the stack pcmk or cman to o2cb. tunefs.ocfs2 copies the stack
@@ -22,15 +22,12 @@ func ConvertVolume(device string) string {
 
 // LockManagerRuns reports whether dlm_controld has set up the kernel of the machine at root. The volumes of the
 // stacks pcmk and cman need it.
-func LockManagerRuns(root string) bool { return exists(root, "sys/kernel/config/dlm/cluster") }
+func LockManagerRuns(root string) bool {
+	return smallfile.Exists(filepath.Join(root, "sys/kernel/config/dlm/cluster"))
+}
 
 // HasRun reports whether the machine at root has the configuration of a Pacemaker, which outlives its package.
-func HasRun(root string) bool { return exists(root, "var/lib/pacemaker/cib") }
-
-func exists(root, path string) bool {
-	_, err := os.Stat(filepath.Join(root, path))
-	return err == nil
-}
+func HasRun(root string) bool { return smallfile.Exists(filepath.Join(root, "var/lib/pacemaker/cib")) }
 
 // Advice is what to do with a file that Recognise knows.
 const Advice = "convert it by hand: the page migrate.md of the manual shows how"

@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/o2cb-go/o2cb/internal/sys/linux"
 )
 
 // Line is a line of the kernel log.
@@ -94,10 +96,4 @@ func parse(line string) (Line, bool) {
 
 // Now returns the current time on the clock of the kernel's log. NTP does not adjust that clock, so CLOCK_MONOTONIC
 // would drift away from it by a minute or so in a month.
-func Now() time.Duration {
-	var now unix.Timespec
-	if unix.ClockGettime(unix.CLOCK_MONOTONIC_RAW, &now) != nil {
-		return 0
-	}
-	return time.Duration(now.Nano())
-}
+func Now() time.Duration { return linux.Clock(unix.CLOCK_MONOTONIC_RAW) }

@@ -50,7 +50,7 @@ type Guard struct{ busy atomic.Bool }
 var errLate = errors.New("no answer in time")
 
 // Try is like [AbandonAfter], but does not call do while an earlier call has not returned. The error is then EALREADY.
-func Try[T any](g *Guard, limit time.Duration, do func() (T, error)) (value T, err error) {
+func (g *Guard) Try[T any](limit time.Duration, do func() (T, error)) (value T, err error) {
 	if g.busy.Swap(true) {
 		return value, syscall.EALREADY
 	}

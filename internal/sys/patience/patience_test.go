@@ -17,7 +17,7 @@ func TestTry(t *testing.T) {
 		volume, began := make(chan struct{}), time.Now()
 		read := func() (bool, error) { <-volume; return true, nil }
 		for _, want := range []error{errLate, syscall.EALREADY, syscall.EALREADY} {
-			if _, err := Try(&g, time.Second, read); !errors.Is(err, want) {
+			if _, err := g.Try(time.Second, read); !errors.Is(err, want) {
 				t.Errorf("got %v, want %v", err, want)
 			}
 		}
@@ -26,7 +26,7 @@ func TestTry(t *testing.T) {
 		}
 		close(volume)
 		synctest.Wait()
-		if got, err := Try(&g, time.Second, read); !got || err != nil {
+		if got, err := g.Try(time.Second, read); !got || err != nil {
 			t.Errorf("afterwards: %v, %v", got, err)
 		}
 	})

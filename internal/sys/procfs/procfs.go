@@ -24,6 +24,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/o2cb-go/o2cb/internal/sys/linux"
 )
 
 // FS is /proc of the system below a root directory.
@@ -229,11 +231,7 @@ func (f FS) Knows(fstype string) bool {
 }
 
 // SinceBoot returns this machine's uptime, including the time of a suspend. A step of the wall clock does not change it.
-func SinceBoot() time.Duration {
-	var now unix.Timespec
-	_ = unix.ClockGettime(unix.CLOCK_BOOTTIME, &now) // it fails only for an unknown clock
-	return time.Duration(now.Nano())
-}
+func SinceBoot() time.Duration { return linux.Clock(unix.CLOCK_BOOTTIME) }
 
 // Stat is a part of /proc/PID/stat. proc_pid_stat(5).
 type Stat struct {

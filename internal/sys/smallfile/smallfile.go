@@ -45,6 +45,12 @@ func Read(path string) (string, error) {
 	}
 }
 
+// Exists reports whether os.Stat finds a file. It follows links, and each error counts as a missing file.
+func Exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}
+
 // ReadIfThere is like Read, but treats a missing file as empty.
 func ReadIfThere(path string) (string, error) {
 	text, err := Read(path)

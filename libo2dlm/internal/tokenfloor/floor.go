@@ -30,9 +30,8 @@ func Raise(path string, token uint64) (floor uint64) {
 		return token
 	}
 	defer dlmfs.Close(fd)
-	var uptime unix.Timespec
-	_ = unix.ClockGettime(linux.CLOCK_BOOTTIME, &uptime) // it fails only for an unknown clock
-	elapsed := uint64(uptime.Nano()/1000) << 1           // tokens count half microseconds
+	uptime := linux.Clock(linux.CLOCK_BOOTTIME)
+	elapsed := uint64(uptime.Microseconds()) << 1 // tokens count half microseconds
 
 	var offset [8]byte
 	if n, _ := unix.Pread(fd, offset[:], 0); n == len(offset) {

@@ -4,7 +4,6 @@ package daemon
 
 import (
 	"context"
-	"os/exec"
 	"strings"
 	"time"
 )
@@ -13,7 +12,26 @@ import (
 func ListJobs(limit time.Duration) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
-	return exec.CommandContext(ctx, "systemctl", "list-jobs", "--no-legend", "--full").Output()
+	return ListJobsContext(ctx)
+}
+
+// ListJobsContext is like ListJobs, with a context in place of the time limit.
+func ListJobsContext(ctx context.Context) ([]byte, error) {
+	return Systemctl(ctx, "list-jobs", "--no-legend", "--full").Output()
+}
+
+// Job is systemd's pending start or stop of a unit.
+type Job struct{ Unit, Action, State string }
+
+// ParseJobs returns the jobs in the output of ListJobs.
+func ParseJobs(text string) (jobs []Job) {
+	for line := range strings.Lines(text) {
+		// The first field is the job's ID.
+		if fields := strings.Fields(line); len(fields) >= 4 {
+			jobs = append(jobs, Job{Unit: fields[1], Action: fields[2], State: fields[3]})
+		}
+	}
+	return jobs
 }
 
 // WillRestart reports whether systemd has sent SIGTERM to a unit in order to start it again. jobs is the output of
@@ -29,10 +47,9 @@ func WillRestart(unit string, jobs []byte) bool {
 
 // JobOf finds the job of a unit in the output of ListJobs. The state is "waiting", "running", or "" without a job.
 func JobOf(unit string, jobs []byte) (action, state string) {
-	for line := range strings.Lines(string(jobs)) {
-		// The fields are the job's ID, its unit, its action and its state.
-		if fields := strings.Fields(line); len(fields) >= 4 && fields[1] == unit {
-			return fields[2], fields[3]
+	for _, job := range ParseJobs(string(jobs)) {
+		if job.Unit == unit {
+			return job.Action, job.State
 		}
 	}
 	return "", ""

@@ -163,7 +163,7 @@ func shorten(text string, limit int) string {
 		longest := slices.MaxFunc(paragraphs, func(a, b string) int { return textLength(a) - textLength(b) })
 		kept := strings.TrimSuffix(longest, cutNote)
 		if strings.Count(kept, "\n") > 1 {
-			kept = kept[:strings.LastIndex(kept, "\n")] // whole lines, because half a command could do harm
+			kept, _, _ = strings.CutLast(kept, "\n") // whole lines, because half a command could do harm
 		} else {
 			runes := []rune(kept)
 			kept = string(runes[:len(runes)/2])

@@ -62,12 +62,12 @@ func (s *Session) Own() string { return s.own }
 func (s *Session) Login(ctx context.Context) (Problems, error) { return s.session.login(ctx, s.nodes) }
 
 // Call runs a step on one node, and returns its answer. [Session.Login] must have succeeded.
-func Call[Q, A any](ctx context.Context, s *Session, node string, step machine.Step[Q, A], question Q) (A, error) {
+func (s *Session) Call[Q, A any](ctx context.Context, node string, step machine.Step[Q, A], question Q) (A, error) {
 	return call(ctx, s.node(node), step, question)
 }
 
 // Do runs a step without an answer on the given nodes at the same time.
-func Do[Q any](ctx context.Context, s *Session, nodes []string, step machine.Step[Q, struct{}], question Q) error {
+func (s *Session) Do[Q any](ctx context.Context, nodes []string, step machine.Step[Q, struct{}], question Q) error {
 	return do(ctx, s.named(nodes), step, question)
 }
 

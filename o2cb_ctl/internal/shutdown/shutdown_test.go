@@ -12,6 +12,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/daemon"
 )
 
 // No test here may use the type linux or skipToEnd: they would reboot the machine that runs the test.
@@ -118,7 +120,7 @@ func TestGoal(t *testing.T) {
 		"9 reboot.target start waiting":                                       reboot,
 		"9 poweroff.target start waiting":                                     powerOff,
 	} {
-		if got := goalOf(parseJobs(jobs)); got != want {
+		if got := goalOf(daemon.ParseJobs(jobs)); got != want {
 			t.Errorf("%q: got %q, want %q", jobs, got, want)
 		}
 	}
@@ -133,8 +135,8 @@ func TestAwaitServices(t *testing.T) {
 		false: {idle, "", "", "", "", ""},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			s := systemd{reboot, func(context.Context) (jobs []job) {
-				jobs, lists = parseJobs(lists[0]), lists[1:]
+			s := systemd{reboot, func(context.Context) (jobs []daemon.Job) {
+				jobs, lists = daemon.ParseJobs(lists[0]), lists[1:]
 				return jobs
 			}}
 			if got := s.awaitServices(t.Context()); got != want || len(lists) > 0 {

@@ -56,7 +56,7 @@ func TestWithoutVolume(t *testing.T) {
 	} {
 		f := pair()
 		f.status.Cluster.Regions, f.status.Cluster.Nodes[1].Connected, f.status.Volumes[0].State = nil, nil, libo2cb.VolumeNotMounted
-		f.clinit = daemon[clinit.Report]{service: service{name: "clinit", needed: true, stopped: true, startCommand: "start clinit"}}
+		f.clinit = daemonFacts[clinit.Report]{service: service{name: "clinit", needed: true, stopped: true, startCommand: "start clinit"}}
 		f.table, f.outside.wanted = &cltab.Table{Cluster: []string{"web"}}, []string{"web"}
 		c.change(&f)
 		got := judge(f)

@@ -191,7 +191,7 @@ func defaultProject(dir string) string {
 // declares reports whether one of the files of a project gives it a name.
 func (d *Docker) declares(files []string, project string) bool {
 	declaration := regexp.MustCompile(`(?mi)^(?:name:\s*|COMPOSE_PROJECT_NAME=)["']?` + regexp.QuoteMeta(project) + `["']?(?:\s|$)`)
-	found, _ := patience.Try(&d.fileGuard, time.Second, func() (bool, error) {
+	found, _ := d.fileGuard.Try(time.Second, func() (bool, error) {
 		return slices.ContainsFunc(files, func(file string) bool {
 			text, _ := smallfile.Read(filepath.Join(d.root, file)) // the next survey tries again
 			return declaration.MatchString(text)

@@ -11,7 +11,6 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/group"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/process"
 	"github.com/o2cb-go/o2cb/internal/libvirt/guestlock"
-	"github.com/o2cb-go/o2cb/internal/sys/patience"
 )
 
 // Migrate begins a live migration of a group's guest.
@@ -43,7 +42,7 @@ const readTimeout = time.Second
 
 // ProtectsGuests implements Machine. While the disk with the hook does not answer, it repeats its last result.
 func (h *host) ProtectsGuests() bool {
-	_, _ = patience.Try(&h.hookGuard, readTimeout, func() (any, error) {
+	_, _ = h.hookGuard.Try(readTimeout, func() (any, error) {
 		h.hookEnabled.Store(guestlock.New("/").Enabled())
 		return nil, nil
 	})
@@ -54,7 +53,7 @@ func (h *host) ProtectsGuests() bool {
 // Reading a command line blocks while the process has its memory locked, which a hanging volume can cause for all
 // guests at once.
 func (h *host) HasGuest(name string) bool {
-	runs, err := patience.Try(&h.procGuard, readTimeout, func() (bool, error) {
+	runs, err := h.procGuard.Try(readTimeout, func() (bool, error) {
 		_, runs := guestlock.New("/").Process(name)
 		return runs, nil
 	})

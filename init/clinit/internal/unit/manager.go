@@ -33,6 +33,7 @@ import (
 	"github.com/o2cb-go/o2cb/init/clinit/internal/pidfd"
 	"github.com/o2cb-go/o2cb/init/clinit/internal/process"
 	"github.com/o2cb-go/o2cb/internal/sys/errorlog"
+	"github.com/o2cb-go/o2cb/internal/sys/linux"
 	"github.com/o2cb-go/o2cb/internal/sys/unitfile"
 )
 
@@ -405,7 +406,7 @@ func (m *Manager) escalate(ctx context.Context, r *run, e *escalation, poll stop
 	if err != nil {
 		return false // the next poll fails too, and logs the error
 	}
-	now := monotonic()
+	now := linux.Monotonic()
 	actions, stuck := e.next(units, jobs, now)
 
 	// Carry out a pending request of Stop for SIGKILL, once.

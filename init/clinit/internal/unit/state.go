@@ -237,13 +237,6 @@ func filesOf(all map[string]any) (files []string) {
 	})
 }
 
-// monotonic returns the time on the clock of state.changed.
-func monotonic() time.Duration {
-	var now unix.Timespec
-	_ = unix.ClockGettime(unix.CLOCK_MONOTONIC, &now) // Linux always has this clock
-	return time.Duration(now.Nano())
-}
-
 // cgroupMounts returns where systemd has its cgroups: with version 2, with both versions, and with version 1.
 func cgroupMounts() []string {
 	return []string{"/sys/fs/cgroup", "/sys/fs/cgroup/unified", "/sys/fs/cgroup/systemd"}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/o2cb-go/o2cb/init/clinit/internal/process"
 	"github.com/o2cb-go/o2cb/internal/sys/errorlog"
+	"github.com/o2cb-go/o2cb/internal/sys/linux"
 )
 
 // This file watches a unit after its start, and turns its states into the events of a run. It has to tell three
@@ -61,7 +62,7 @@ func (m *Manager) watch(ctx context.Context, r *run) (left bool, err error) {
 		m:         m,
 		began:     time.Now(),
 		crashedAt: time.Now(),
-		since:     monotonic() - systemdLag,
+		since:     linux.Monotonic() - systemdLag,
 		ran:       make(map[string]bool),
 	}
 	var failures errorlog.Filter
@@ -74,7 +75,7 @@ func (m *Manager) watch(ctx context.Context, r *run) (left bool, err error) {
 		switch err := errors.Join(g.err, now.exists()); {
 		case err != nil:
 			failures.Report(m.log.Warnf, "cannot read the state of "+r.name, err)
-		case now.active == "failed" && r.inbox.lags(now) && monotonic()-now.changed < maxSignalDelay:
+		case now.active == "failed" && r.inbox.lags(now) && linux.Monotonic()-now.changed < maxSignalDelay:
 			// Wait for the signals, which show whether another program has asked the unit to stop.
 		case w.hasFailed(now):
 			w.reportFailure(g, now)
@@ -114,7 +115,7 @@ func (m *Manager) watch(ctx context.Context, r *run) (left bool, err error) {
 // hasFailed reports whether the unit has failed, and systemd does not restart it in time.
 func (w *watcher) hasFailed(now state) bool {
 	if now.crashed() {
-		return monotonic()-now.changed > maxRestartDelay
+		return linux.Monotonic()-now.changed > maxRestartDelay
 	}
 	// Many programs exit with an error when they are asked to stop.
 	couldNotStart := now.result == "start-limit-hit" || now.result == "resources"
@@ -176,7 +177,7 @@ func (w *watcher) onUp(ctx context.Context, g *graph, now state) {
 
 // onActivating handles a unit that is starting, or that waits for systemd to restart it.
 func (w *watcher) onActivating(ctx context.Context, now state) {
-	if !now.awaitsRestart() && monotonic()-now.changed > slowStart {
+	if !now.awaitsRestart() && linux.Monotonic()-now.changed > slowStart {
 		w.reportRestarting(false)
 	}
 	w.reportStopped(false)

@@ -61,7 +61,7 @@ func ReadExpiry(file, keyCopy string) (e Expiry) {
 // ReadOriginalExpiry is ReadExpiry for a server that does not run, and may have no copy. It returns zero while the file's disk stalls.
 func ReadOriginalExpiry(guard *patience.Guard, file string) Expiry {
 	const limit = 300 * time.Millisecond
-	e, _ := patience.Try(guard, limit, func() (Expiry, error) { return ReadExpiry(file, file), nil })
+	e, _ := guard.Try(limit, func() (Expiry, error) { return ReadExpiry(file, file), nil })
 	return e
 }
 

@@ -116,7 +116,7 @@ func (r *Rule) learn(address netip.Addr) {
 
 // readAdmitted updates r.admitted. After an error it keeps the old addresses, because their nodes need the disk.
 func (r *Rule) readAdmitted() {
-	admitted, err := patience.Try(&r.reading, readTimeout, func() (map[netip.Addr]bool, error) { return list(r.dir, anySuffix) })
+	admitted, err := r.reading.Try(readTimeout, func() (map[netip.Addr]bool, error) { return list(r.dir, anySuffix) })
 	if err != nil {
 		return
 	}

@@ -125,7 +125,7 @@ type diskWait struct {
 // round removes the keys of the nodes whose dead time is over. It returns the nodes for which the caller still has to wait.
 func (d *diskWait) round(ctx context.Context, c *cluster.Cluster, device string) (awaited []int, err error) {
 	// Before the first reading, no node looks silent. Without this check, the wait would end at once.
-	if !watch.Ask(d.tracker.Watcher, d.enoughRegionsRead) {
+	if !d.tracker.Ask(d.enoughRegionsRead) {
 		return nil, errors.New("the heartbeats cannot be read")
 	}
 	// The slot map shows whose journals the mount can replay. That includes nodes whose heartbeat has stopped.
@@ -185,7 +185,7 @@ func (d *diskWait) round(ctx context.Context, c *cluster.Cluster, device string)
 
 // isSilent reports whether the kernel may take an unconnected node for dead. For absentAt, see [silenceTracker.measure].
 func (d *diskWait) isSilent(node int, absentAt time.Time) bool {
-	return watch.Ask(d.tracker.Watcher, func(v *watch.View) bool {
+	return d.tracker.Ask(func(v *watch.View) bool {
 		s, recoverable := d.tracker.measure(v, node, absentAt)
 		if !recoverable {
 			return false
@@ -214,7 +214,7 @@ func (d *diskWait) allConfirmedOff(unconnected []int) bool {
 // isConfirmedOff reports whether "fence --confirm-off" has ended all heartbeats of a node that count for the disk. The
 // node's next heartbeat overwrites that note, so it cannot excuse a later silence.
 func (d *diskWait) isConfirmedOff(node int) bool {
-	return watch.Ask(d.tracker.Watcher, func(v *watch.View) bool {
+	return d.tracker.Ask(func(v *watch.View) bool {
 		s, recoverable := d.tracker.measure(v, node, time.Time{})
 		unconfirmed := func(r *watch.Region) bool { return r.Blocks[node].Fence.Cause != volume.Confirmed }
 		return recoverable && !slices.ContainsFunc(s.regions, unconfirmed)

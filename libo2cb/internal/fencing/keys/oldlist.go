@@ -55,7 +55,7 @@ func (d *guardedDisk) takeCheckpoint() checkpoint {
 	s, volumes := d.service, d.tracker.volumes
 	now := s.Now()
 	current := checkpoint{
-		Regions: watch.Ask(s.Watcher, func(v *watch.View) map[string]regionCheckpoint { return regionsOf(v, volumes, now) }),
+		Regions: s.Ask(func(v *watch.View) map[string]regionCheckpoint { return regionsOf(v, volumes, now) }),
 	}
 	hasRegion := slices.ContainsFunc(host.Regions(s.Online()), func(r cluster.Region) bool { return slices.Contains(volumes, r.Device) })
 	if hasRegion {

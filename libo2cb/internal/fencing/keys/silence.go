@@ -246,7 +246,7 @@ func noteAfter(v *watch.View, node int, lastBeat time.Time) fenceNote {
 func (t *silenceTracker) loadExpiredBlocks(nodes []int) {
 	t.expiredBlocks = map[blockID]volume.Slot{}
 	for _, node := range nodes {
-		blocks := watch.Ask(t.Watcher, func(v *watch.View) map[cluster.Region]liveness.Block { return v.Blocks(node) })
+		blocks := t.Ask(func(v *watch.View) map[cluster.Region]liveness.Block { return v.Blocks(node) })
 		for id, b := range blocks {
 			if watch.LoadTally(t.Machine, id.Name, b.Slot).Expired(t.Online()) {
 				t.expiredBlocks[blockID{node, id.Device}] = b.Slot

@@ -253,10 +253,10 @@ func (s *Service) declare(ctx context.Context, p *peer, seen observation) error 
 
 // lastBeat returns when a node was last seen to write a heartbeat, or the zero time.
 func (s *Service) lastBeat(p *peer) time.Time {
-	return watch.Ask(s.Watcher, func(v *watch.View) time.Time { return v.LastBeat(p.number) })
+	return s.Ask(func(v *watch.View) time.Time { return v.LastBeat(p.number) })
 }
 
 // answeredAfter reports whether a node has answered a ping after t.
 func (s *Service) answeredAfter(p *peer, t time.Time) bool {
-	return watch.Ask(s.Watcher, func(v *watch.View) bool { return v.Answered[p.number].After(t) })
+	return s.Ask(func(v *watch.View) bool { return v.Answered[p.number].After(t) })
 }

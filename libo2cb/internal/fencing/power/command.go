@@ -119,7 +119,7 @@ func (c *Command) Off(ctx context.Context) error {
 			return err
 		}
 	}
-	wasRunning := watch.Ask(w, c.seenRunning)
+	wasRunning := w.Ask(c.seenRunning)
 
 	if err := device.Off(ctx); err != nil {
 		return err

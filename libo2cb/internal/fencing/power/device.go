@@ -53,7 +53,7 @@ func (s *Service) watchDevice(ctx context.Context, p *peer) {
 		state := s.stateOf(p)
 		set := s.currentSettings()
 
-		fencedAt := watch.Ask(s.Watcher, func(v *watch.View) time.Time { return s.restartableFence(v, p.number) })
+		fencedAt := s.Ask(func(v *watch.View) time.Time { return s.restartableFence(v, p.number) })
 		wasChecked := !last.at.IsZero()
 		if set.FenceRestart && !fencedAt.IsZero() && wasChecked {
 			s.tryRestart(ctx, p, state, fencedAt, &restarts)

@@ -36,7 +36,7 @@ func (c *Command) seenRunning(v *watch.View) bool {
 // The connection itself is not enough, because it still looks active just after the node's death.
 func (c *Command) awaitSignOfLife(ctx context.Context, w *watch.Watcher) error {
 	began := c.Now()
-	for !watch.Ask(w, c.seenRunning) && c.Since(began) < After {
+	for !w.Ask(c.seenRunning) && c.Since(began) < After {
 		if slices.Contains(keys.Unconnected(c.Machine, c.cluster), c.node.Number) {
 			// The node is probably dead, and its fence should not wait.
 			break

@@ -209,7 +209,7 @@ func (n silentNode) isBack(blocks map[cluster.Region]liveness.Block) bool {
 // this, the nodes would reset each other.
 func (s *Service) winsSplit(sender int) bool {
 	now := s.Now()
-	return watch.Ask(s.Watcher, func(v *watch.View) bool {
+	return s.Ask(func(v *watch.View) bool {
 		// A node whose disk hangs has an old view, in which the sender may be dead although it has booted since.
 		for _, r := range v.Running {
 			if now.Sub(r.OwnBeat()) > liveness.QuietTime {

@@ -40,7 +40,7 @@ func heartbeatID(v *watch.View, region cluster.Region, generation uint64) uint64
 
 // restore takes over the findings of the last run, as soon as all regions have been read.
 func (d *deathWatch) restore() {
-	if d.history.saved != nil || watch.Ask(d.Watcher, func(v *watch.View) bool { return measureSilence(v, v.Me).unread }) {
+	if d.history.saved != nil || d.Ask(func(v *watch.View) bool { return measureSilence(v, v.Me).unread }) {
 		return
 	}
 	d.history = history{saved: map[uint64]finding{}, ran: map[uint64]bool{}}

@@ -79,7 +79,7 @@ func (w *Watcher) Look(do func(*View)) {
 }
 
 // Ask is like [Watcher.Look], with a result.
-func Ask[T any](w *Watcher, question func(*View) T) T {
+func (w *Watcher) Ask[T any](question func(*View) T) T {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return question(&w.view)

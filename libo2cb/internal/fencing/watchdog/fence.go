@@ -61,7 +61,7 @@ func readPeerHeartbeats(v *watch.View, node int, digests []uint64, now time.Time
 func (l *loop) checkPeer(in roundInput, n cluster.Node, now time.Time) (wanted bool) {
 	p := l.promises.peer(n.Number)
 	info := l.infoOf(n.Number)
-	beats := watch.Ask(l.Watcher, func(v *watch.View) peerHeartbeats {
+	beats := l.Ask(func(v *watch.View) peerHeartbeats {
 		return readPeerHeartbeats(v, n.Number, info.heartbeats, now)
 	})
 

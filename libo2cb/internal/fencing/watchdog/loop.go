@@ -142,7 +142,7 @@ func (l *loop) round() (pause time.Duration, done bool) {
 // The caller holds mu.
 func (l *loop) updatePromises(in roundInput) map[netip.Addr]Message {
 	now := l.Now()
-	own := watch.Ask(l.Watcher, ownHeartbeats)
+	own := l.Ask(ownHeartbeats)
 	l.noteNearReset(in.cluster, now)
 
 	// A promise that was inherited from a killed process may refer to any region. So a heartbeat postpones the

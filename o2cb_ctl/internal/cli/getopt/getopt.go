@@ -6,7 +6,7 @@ package getopt
 
 import (
 	"fmt"
-	"sort"
+	"slices"
 	"strings"
 )
 
@@ -103,7 +103,7 @@ func expand(prefix string, long map[string]bool) (string, error) {
 			matching = append(matching, name)
 		}
 	}
-	sort.Strings(matching)
+	slices.Sort(matching)
 	switch len(matching) {
 	case 0:
 		return "", fmt.Errorf("invalid option: '--%s'", prefix)

@@ -68,17 +68,12 @@ func needsOnlyDevice(mountUnit, device string, properties func(unit string) map[
 
 // unitProperties returns the state and the dependencies of a unit. It returns none after an error.
 func unitProperties(ctx context.Context, name string) map[string]string {
-	out, err := exec.CommandContext(ctx, "systemctl", "show",
+	out, err := daemon.Systemctl(ctx, "show",
 		"--property=LoadState,ActiveState,Requires,Requisite,BindsTo,After", "--", name).Output()
 	if err != nil {
 		return nil
 	}
 	// systemctl puts quotes around a name that contains a backslash, and doubles the backslash. Undo both.
 	text := strings.NewReplacer(`"`, "", `\\`, `\`).Replace(string(out))
-	properties := map[string]string{}
-	for line := range strings.Lines(text) {
-		key, value, _ := strings.Cut(strings.TrimSpace(line), "=")
-		properties[key] = value
-	}
-	return properties
+	return daemon.ParseProperties(text)
 }

@@ -396,10 +396,10 @@ func (a *addition) steps() []provision.Step {
 // perform changes the nodes and starts the group. Every other copy of the service is stopped before a table names it;
 // see [Add].
 func (a *addition) perform(ctx context.Context) error {
-	if err := provision.Do(ctx, a.Session, a.all, machine.StepDisableUnits, a.units(a.tables[a.own].next.Table)); err != nil {
+	if err := a.Do(ctx, a.all, machine.StepDisableUnits, a.units(a.tables[a.own].next.Table)); err != nil {
 		return err
 	}
-	if err := provision.Do(ctx, a.Session, a.stopNodes(), machine.StepRunStops, a.spec.Scripts(a.lines, "stop")); err != nil {
+	if err := a.Do(ctx, a.stopNodes(), machine.StepRunStops, a.spec.Scripts(a.lines, "stop")); err != nil {
 		return err
 	}
 	if err := a.write(ctx, true); err != nil {
@@ -414,7 +414,7 @@ func (a *addition) perform(ctx context.Context) error {
 		}
 		toClear = a.all
 	}
-	if err := provision.Do(ctx, a.Session, toClear, machine.StepClearGroup, a.group); err != nil {
+	if err := a.Do(ctx, toClear, machine.StepClearGroup, a.group); err != nil {
 		return err
 	}
 	err := a.start(ctx)
@@ -473,7 +473,7 @@ func waitingFor(g clinit.GroupReport) string {
 // current returns the group as its node sees it now, and that node.
 func (a *addition) current(ctx context.Context) (g clinit.GroupReport, at string, err error) {
 	err = a.Each(a.all, func(n string) (err error) {
-		a.tables[n].Report, err = provision.Call(ctx, a.Session, n, machine.StepInspectDaemon, struct{}{})
+		a.tables[n].Report, err = a.Call(ctx, n, machine.StepInspectDaemon, struct{}{})
 		return err
 	})
 	g, at = a.state()
@@ -483,7 +483,7 @@ func (a *addition) current(ctx context.Context) (g clinit.GroupReport, at string
 // review checks that the started group runs, and stores in a.result where. It fails if the group has local data,
 // and leaves a task for anything else that would keep the service from surviving the loss of that node.
 func (a *addition) review(ctx context.Context) error {
-	report, err := provision.Call(ctx, a.Session, a.own, machine.StepAwaitHealth, a.group)
+	report, err := a.Call(ctx, a.own, machine.StepAwaitHealth, a.group)
 	if err != nil {
 		return err
 	}
@@ -499,7 +499,7 @@ func (a *addition) review(ctx context.Context) error {
 	if !isRunning || g.Health() == clinit.Down || unchecked {
 		return groupError{fmt.Errorf("group %s is %s: %s", a.group, g.Where(), strings.Join(g.Why(), "; "))}
 	}
-	storage, err := provision.Call(ctx, a.Session, at, machine.StepInspectStorage, a.group)
+	storage, err := a.Call(ctx, at, machine.StepInspectStorage, a.group)
 	if err != nil {
 		return err
 	}

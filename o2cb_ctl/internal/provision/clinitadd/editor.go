@@ -113,16 +113,16 @@ func (e *editor) inspectTables(ctx context.Context) (provision.Problems, error) 
 // inspectTable reads the state of clinit on one node into e.tables.
 func (e *editor) inspectTable(ctx context.Context, n string) error {
 	t := e.tables[n]
-	facts, err := provision.Call(ctx, e.Session, n, machine.StepLook, machine.Question{})
+	facts, err := e.Call(ctx, n, machine.StepLook, machine.Question{})
 	if err != nil {
 		return err
 	}
 	t.online = facts.Online
-	t.Clinit, err = provision.Call(ctx, e.Session, n, machine.StepInspectClinit, struct{}{})
+	t.Clinit, err = e.Call(ctx, n, machine.StepInspectClinit, struct{}{})
 	if err != nil {
 		return err
 	}
-	t.Report, err = provision.Call(ctx, e.Session, n, machine.StepInspectDaemon, struct{}{})
+	t.Report, err = e.Call(ctx, n, machine.StepInspectDaemon, struct{}{})
 	return err
 }
 
@@ -159,22 +159,22 @@ func (e *editor) units(text string) (all []string) {
 func (e *editor) write(ctx context.Context, start bool) error {
 	for _, nodes := range [][]string{e.all[:1], e.all[1:]} {
 		err := e.Each(nodes, func(n string) error {
-			_, err := provision.Call(ctx, e.Session, n, machine.StepEditTable, machine.Edit{Was: e.tables[n].Table, To: e.tables[n].next})
+			_, err := e.Call(ctx, n, machine.StepEditTable, machine.Edit{Was: e.tables[n].Table, To: e.tables[n].next})
 			return err
 		})
 		if err != nil {
 			return fmt.Errorf("%w. The nodes may have different tables now", err)
 		}
 	}
-	return provision.Do(ctx, e.Session, e.all, machine.StepUseTable, machine.Clinit{Enabled: start, Running: start})
+	return e.Do(ctx, e.all, machine.StepUseTable, machine.Clinit{Enabled: start, Running: start})
 }
 
 // inspectNext has each node check its next table, and answer a question about the service.
 func (e *editor) inspectNext(ctx context.Context, question func(string) machine.Service) error {
 	return e.Each(e.all, func(n string) (err error) {
 		t := e.tables[n]
-		if t.facts, err = provision.Call(ctx, e.Session, n, machine.StepInspectService, question(n)); err == nil {
-			t.check, err = provision.Call(ctx, e.Session, n, machine.StepCheckTable, t.next)
+		if t.facts, err = e.Call(ctx, n, machine.StepInspectService, question(n)); err == nil {
+			t.check, err = e.Call(ctx, n, machine.StepCheckTable, t.next)
 		}
 		return err
 	})
@@ -196,7 +196,7 @@ func (e *editor) state() (g clinit.GroupReport, at string) {
 // setLevel tells a node to bring the group to a level, such as run or stop, and waits for the result. If the group
 // fails, the error matches [ErrGroupFailed].
 func (e *editor) setLevel(ctx context.Context, n string, l machine.Level) error {
-	failure, err := provision.Call(ctx, e.Session, n, machine.StepSetLevel, l)
+	failure, err := e.Call(ctx, n, machine.StepSetLevel, l)
 	if failure != "" {
 		return groupError{errors.New(failure)}
 	}

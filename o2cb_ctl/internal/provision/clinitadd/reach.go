@@ -12,7 +12,6 @@ import (
 	"slices"
 
 	"github.com/o2cb-go/o2cb/init/clinit/cltab"
-	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision"
 	"github.com/o2cb-go/o2cb/o2cb_ctl/internal/provision/machine"
 )
 
@@ -28,7 +27,7 @@ func (a *addition) tryAddresses(ctx context.Context, owner string) {
 	if a.spec.Has("nfs") {
 		question.Package = a.group
 	}
-	silent, _ := provision.Call(ctx, a.Session, a.all[at], machine.StepTryAddresses, question) // a failed try is no reason for a warning
+	silent, _ := a.Call(ctx, a.all[at], machine.StepTryAddresses, question) // a failed try is no reason for a warning
 	for _, address := range silent {
 		if port, err := netip.ParseAddrPort(address); err == nil {
 			a.Leave(owner, fmt.Sprintf("%s cannot connect to %s, so try it from a client. If firewalld blocks the port, type on every node: "+

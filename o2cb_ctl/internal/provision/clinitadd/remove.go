@@ -130,7 +130,7 @@ func (e *editor) remove(ctx context.Context) error {
 	}
 	masked := make([][]string, len(e.all))
 	err := e.Each(e.all, func(n string) (err error) {
-		masked[slices.Index(e.all, n)], err = provision.Call(ctx, e.Session, n, machine.StepMaskUnits, e.removedUnits())
+		masked[slices.Index(e.all, n)], err = e.Call(ctx, n, machine.StepMaskUnits, e.removedUnits())
 		return err
 	})
 	for i, n := range e.all {
@@ -143,7 +143,7 @@ func (e *editor) remove(ctx context.Context) error {
 		err = e.write(ctx, false)
 	}
 	if err == nil && e.tables[e.own].Running {
-		_, err = provision.Call(ctx, e.Session, e.own, machine.StepAwaitHealth, e.group)
+		_, err = e.Call(ctx, e.own, machine.StepAwaitHealth, e.group)
 	}
 	return err
 }
