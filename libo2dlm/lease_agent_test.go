@@ -163,3 +163,31 @@ func TestLeaseAfterItsContext(t *testing.T) {
 		t.Errorf("the owner is %q, %v", now.Info, err)
 	}
 }
+
+// The first try of a program gets a free lease or permit, even if the agent starts slowly.
+func TestTryAwaitsSlowAgent(t *testing.T) {
+	t.Setenv(libo2dlm.SlowStart, "1")
+	join := func() *libo2dlm.Domain {
+		run := t.TempDir()
+		libo2dlm.SetRun(t.Setenv, run)
+		d, err := libo2dlm.JoinNode(t.Context(), domain, newMount(t), run, libo2dlm.JoinOptions{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { d.Close() })
+		return d
+	}
+	l := join().Lease("r", quickly)
+	if owned, err := l.Try(nil); !owned || err != nil {
+		t.Errorf("Try: %v, %v", owned, err)
+	}
+	resign(t, l)
+
+	permit, err := join().Semaphore("s", 1).TryAcquire()
+	if err != nil {
+		t.Fatalf("TryAcquire: %v", err)
+	}
+	if err := permit.Release(); err != nil {
+		t.Error(err)
+	}
+}

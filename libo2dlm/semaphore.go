@@ -114,6 +114,9 @@ func (s *Semaphore) TryAcquire() (*Permit, error) {
 	if err := s.check(); err != nil {
 		return nil, s.failed(err)
 	}
+	if err := s.domain.awaitAgent(); err != nil {
+		return nil, s.failed(err)
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), tryLimit)
 	defer cancel()
 	p, err := s.try(ctx)
