@@ -57,7 +57,7 @@ func (f ListenerFault) Problem() string {
 // Fix says what ends the fault.
 func (f ListenerFault) Fix() string {
 	if f == RefusedListener {
-		return "let the policy allow it, and reboot the node: see SELinux in install.md"
+		return "let the policy allow it, and reboot the node: see SELinux in security.md"
 	}
 	return "move or stop the node's services, and reboot it"
 }
