@@ -166,7 +166,7 @@ func TestLeaseAfterItsContext(t *testing.T) {
 
 // The first try of a program gets a free lease or permit, even if the agent starts slowly.
 func TestTryAwaitsSlowAgent(t *testing.T) {
-	t.Setenv(libo2dlm.SlowStart, "1")
+	libo2dlm.SlowAgents(t.Setenv)
 	join := func() *libo2dlm.Domain {
 		run := t.TempDir()
 		libo2dlm.SetRun(t.Setenv, run)

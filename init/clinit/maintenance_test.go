@@ -78,6 +78,10 @@ func TestDrainSafely(t *testing.T) {
 	if err := a.client.DrainSafely(a.context(), ""); !errors.Is(err, ErrNotMoved) {
 		t.Fatalf("the group fails on the other node, and the drain returns %v", err)
 	}
+	// On a busy machine, node1 can try again before node0 is undrained. Its second try succeeds.
+	if where(t, all, "run") == 1 {
+		put(t, all, "web", 0)
+	}
 	eventually(t, "the group is back", a.serves("web"))
 	// A node remembers where a group came from only if it has seen that owner, which takes a poll.
 	eventually(t, "node1 knows the owner", func() bool { return b.group("web").Node == "node0" })

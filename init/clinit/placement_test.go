@@ -91,6 +91,7 @@ func TestWaits(t *testing.T) {
 			t.Errorf("moved from %q: %s on %q, %v", from, state, node, err)
 		}
 	}
+	where(t, all, "run") // on a busy machine, the wait could give up before the group has been started
 	settled("node1", "node0")
 	do(t, client.Move(ctx, "web"))
 	settled("node0", "node1")
