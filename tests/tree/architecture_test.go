@@ -27,7 +27,8 @@ func declaringFolders(t *testing.T) map[string][]string {
 // TestNamedTestsExist: the tests exist that the map of the code, the lists that it links, and the tests' README name.
 func TestNamedTestsExist(t *testing.T) {
 	declared := declaringFolders(t)
-	testName := regexp.MustCompile(`(?:(\w+)\.|[^^\w])(Test[A-Z]\w+)`) // not ^TestName, which stands for any test
+	// Skip names after "^". They are placeholders in patterns for -run.
+	testName := regexp.MustCompile(`(?:(\w+)\.|[^^\w])(Test[A-Z]\w+)`)
 	for _, file := range []string{"docs/architecture.md", "libo2cb/heartbeat/doc.go", jobList, "tests/README.md"} {
 		for _, m := range testName.FindAllStringSubmatch(textOf(t, file), -1) {
 			pkg, test := m[1], m[2]

@@ -56,7 +56,7 @@ func TestPlannedChanges(t *testing.T) {
 
 // TestNewNameAndNumber types that section of docs/operate.md while the other node keeps its reserved volume mounted.
 func TestNewNameAndNumber(t *testing.T) {
-	rig.Soak(t)
+	rig.Soak(t) // in CI, TestRandomLife in libo2cb/fence gives nodes new numbers
 	t.Parallel()
 	lines, err := guide.Section("docs/operate.md", "Change the name or number of a node")
 	if err != nil || len(lines) != 4 {

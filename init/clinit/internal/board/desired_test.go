@@ -109,8 +109,8 @@ func TestSet(t *testing.T) {
 	}
 }
 
-// TestLost: a state outlives all memory, and a state that nobody was told to count does not come
-// back over a later one.
+// TestLost: a confirmed state is restored after its lock value is lost. A state that was written but never
+// confirmed does not replace it.
 func TestLost(t *testing.T) {
 	c, all := nodes(t, 3)
 	stop := all[1].follow(t)
@@ -133,7 +133,7 @@ func TestLost(t *testing.T) {
 	all[2].expect(t, "run")
 }
 
-// TestOnly: where nobody knows anything else, a state comes back that was not told to count.
+// TestOnly: an unconfirmed state is restored if no node knows another one.
 func TestOnly(t *testing.T) {
 	c, all := nodes(t, 2)
 	if _, err := all[0].write(t.Context(), "web", uint64(time.Now().UnixMicro()), func(state *DesiredState) { state.Level = "only" }); err != nil {
@@ -144,8 +144,7 @@ func TestOnly(t *testing.T) {
 	all[1].expect(t, "only")
 }
 
-// TestAnyOrder: whatever is set, looked at and lost in whatever order, a state of which
-// somebody was told that it counts is never followed by an older one.
+// TestAnyOrder: in any order of writes, reads and losses, an older state never replaces a confirmed one.
 func TestAnyOrder(t *testing.T) {
 	random := rand.New(rand.NewPCG(5, 6))
 	c, all := nodes(t, 3)
